@@ -62,6 +62,14 @@ uint64_t dataplane_copy_ignored_ms(const struct dataplane *dp, uint32_t partitio
 			   : 0;
 }
 
+bool dataplane_copy_lacked_memory(const struct dataplane *dp, uint32_t partition, uint64_t copy)
+{
+	const struct replication *replication = copies_of(dp, partition);
+
+	return replication && copy != 0 &&
+	       replication_apply_starved(replication->apply, partition) == copy;
+}
+
 bool dataplane_has_stream_leases(const struct dataplane *dp, uint32_t partition, uint64_t now_ms)
 {
 	const struct core *core = dp->workers[dp->shared->worker_of[partition]].core;

@@ -31,6 +31,10 @@ uint64_t dataplane_copy_answered_ms(const struct dataplane *dataplane, uint32_t 
  */
 uint64_t dataplane_copy_ignored_ms(const struct dataplane *dataplane, uint32_t partition);
 
+/* Returns whether that incoming copy has found no memory for a batch or a write. */
+bool dataplane_copy_lacked_memory(const struct dataplane *dataplane, uint32_t partition,
+				  uint64_t copy);
+
 /* Returns whether a stream to or from a backup has had nothing new acknowledged after 'since_ms',
  * or a backup has refused its copy. Its cost does not depend on the number of partitions.
  */

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 
 #include "storage/partition_databases.h"
+#include "storage/partition_layout.h"
+#include "storage/shard_copy.h"
 #include "storage/shard_state.h"
 
 #define PAGE_ITEMS 123u
@@ -21,6 +23,7 @@ struct shelf {
 	struct shelf_page *top;
 	struct shelf_page *bottom;
 	/* The other fields are what the partition knew beside its items. */
+	uint64_t entries;
 	uint64_t version;
 	uint64_t flushed;
 	uint64_t flush_at_ms;
@@ -105,6 +108,7 @@ static void note_versions(struct shelf *shelf, const struct partition *partition
 {
 	struct record flushes[DATABASE_COUNT];
 
+	*shelf = (struct shelf){ .top = shelf->top, .bottom = shelf->bottom };
 	shelf->version = partition_version(partition);
 	shelf->flushed = partition_flushed(partition);
 	shelf->flush_at_ms = partition_flush_at_ms(partition);
@@ -151,22 +155,22 @@ enum status shard_shelve(struct shard *shard, struct partition *partition, uint3
 
 /* ---- back to the partition ---- */
 
-/* The partition is empty, so a flush takes one slice. */
-static void repeat_flush(struct shard *shard, struct partition *partition, struct record flush)
+/* The partition has no item that a flush of all has taken, so there is nothing to scan. */
+static void restore_versions(struct shard *shard, struct partition *partition,
+			     const struct shelf *shelf)
 {
-	if (flush.version != 0)
-		shard_apply_flush(shard, partition, &flush, UINT32_MAX);
-}
+	const struct partition_scan done = { 0 };
 
-static void begin_copy(struct shard *shard, struct partition *partition, const struct shelf *shelf)
-{
-	partition_begin_copy(partition, false);
-	repeat_flush(shard, partition, record_of_flush(shelf->flushed, 0));
+	partition_flush_import(partition, &done, shelf->flushed, 0);
 	if (shelf->flush_at_ms != 0)
-		repeat_flush(shard, partition, record_of_flush(shelf->version, shelf->flush_at_ms));
-	for (uint32_t i = 0; i < DATABASE_COUNT; i++)
-		repeat_flush(shard, partition,
-			     record_of_database_flush(shelf->databases_flushed[i], i));
+		partition_flush_import(partition, &done, shelf->version, shelf->flush_at_ms);
+	shard_note_flush(shard, partition);
+	for (uint32_t i = 0; i < DATABASE_COUNT; i++) {
+		const struct record flush =
+			record_of_database_flush(shelf->databases_flushed[i], i);
+
+		partition_flush_database(partition, &flush);
+	}
 	partition_note_version(partition, shelf->version);
 }
 
@@ -192,8 +196,10 @@ enum status shard_unshelve(struct shard *shard, struct partition *partition, uin
 	struct shelf *shelf = shelf_of(shard, partition);
 	enum status status = STATUS_OK;
 
-	if (!partition_is_copy(partition))
-		begin_copy(shard, partition, shelf);
+	if (!partition_is_copy(partition)) {
+		partition_begin_copy(partition, false);
+		restore_versions(shard, partition, shelf);
+	}
 	for (uint32_t work = 0; shelf->top && status == STATUS_OK; work++) {
 		status = work < work_max ? unshelve_item(shard, partition, last_of(shelf->top))
 					 : STATUS_RETRY;
@@ -203,4 +209,27 @@ enum status shard_unshelve(struct shard *shard, struct partition *partition, uin
 	if (status != STATUS_RETRY)
 		shard_clear_shelf(shard, partition);
 	return status;
+}
+
+/* ---- a catch-up, whose items stay in the partition ---- */
+
+void shard_reopen_copy(struct shard *shard, struct partition *partition)
+{
+	struct shelf *shelf = shelf_of(shard, partition);
+
+	assert(!shelf->top);
+	note_versions(shelf, partition);
+	shelf->entries = partition->items + partition->parts;
+	partition_reopen_copy(partition);
+}
+
+void shard_restore_copy(struct shard *shard, struct partition *partition)
+{
+	const struct shelf *shelf = shelf_of(shard, partition);
+
+	if (!partition_is_merging(partition) || partition_version(partition) != 0 ||
+	    partition->items + partition->parts != shelf->entries)
+		return;
+	restore_versions(shard, partition, shelf);
+	shard_end_merging(shard, partition);
 }

@@ -26,6 +26,11 @@ enum status shard_shelve(struct shard *shard, struct partition *partition, uint3
 /* Makes the partition, which was dropped, the copy that it was before shard_shelve(). */
 enum status shard_unshelve(struct shard *shard, struct partition *partition, uint32_t work_max);
 
+/* Calls partition_reopen_copy(), and notes on the empty shelf what that forgets. */
+void shard_reopen_copy(struct shard *shard, struct partition *partition);
+/* Undoes that for a copy that was whole, if nothing has changed it. Otherwise it stays merging. */
+void shard_restore_copy(struct shard *shard, struct partition *partition);
+
 /* Empties the partition's shelf at once. Its items are freed in the background. */
 void shard_clear_shelf(struct shard *shard, const struct partition *partition);
 

@@ -13,7 +13,7 @@
 #define CONTROLPLANE_MIGRATION_CONTRACT_H
 
 #include "controlplane/migration/copies/end_watch.h"
-#include "controlplane/migration/copies/kept_copy.h"
+#include "controlplane/migration/copies/spare_room.h"
 #include "controlplane/migration/copies/last_copy.h"
 #include "controlplane/migration/copies/manager.h"
 #include "controlplane/migration/give_way.h"

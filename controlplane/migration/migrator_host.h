@@ -56,7 +56,7 @@ void migrator_destroy(struct migrator *migrator);
 /* Hears of the cluster from now on; when the workers run. */
 void migrator_start(struct migrator *migrator);
 
-/* Keeps the items of an idle partition that is importing, for a catch-up: see copies/kept_copy.h.
+/* Keeps the items of an idle partition that is importing, for a catch-up: see copies/spare_copy.h.
  * Returns false without memory.
  */
 bool migrator_keep_copy(struct migrator *migrator, uint32_t partition);

@@ -117,16 +117,21 @@ bool recovery_has_last_old_copy(const struct cluster *cluster, uint32_t partitio
 	return true;
 }
 
-void recovery_note_replacement(struct cluster *cluster, uint32_t partition, bool is_under_way)
+void recovery_watch_replacements(struct cluster *cluster,
+				 bool (*is_being_replaced)(const void *, uint32_t),
+				 const void *context)
 {
-	recovery_of(cluster)->offers.is_being_replaced[partition] = is_under_way;
+	recovery_of(cluster)->is_being_replaced = is_being_replaced;
+	recovery_of(cluster)->context = context;
 }
 
 bool recovery_awaits_old_copy(const struct cluster *cluster)
 {
+	const struct recovery *recovery = recovery_of(cluster);
+
 	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
-		if (recovery_of(cluster)->offers.is_being_replaced[p] &&
-		    recovery_has_last_old_copy(cluster, p))
+		if (recovery_has_last_old_copy(cluster, p) && recovery->is_being_replaced &&
+		    recovery->is_being_replaced(recovery->context, p))
 			return true;
 	}
 	return false;

@@ -34,8 +34,10 @@ void recovery_recall_saved_table(struct cluster *cluster);
  */
 void recovery_offer_old_copy(struct cluster *cluster, uint32_t partition, uint64_t version);
 
-/* Notes whether the partition's items are only a part of a copy, while the old one is kept aside. */
-void recovery_note_replacement(struct cluster *cluster, uint32_t partition, bool is_under_way);
+/* Registers the function that says whether a partition has only a part of a copy, or NULL. */
+void recovery_watch_replacements(struct cluster *cluster,
+				 bool (*is_being_replaced)(const void *, uint32_t),
+				 const void *context);
 
 /* Whether a last old copy has to return to its partition before a stop can save or report it. */
 bool recovery_awaits_old_copy(const struct cluster *cluster);

@@ -46,8 +46,6 @@ struct recovery_offers {
 	/* See recovery_offer_old_copy(). So many of these versions are not 0. */
 	uint64_t old_versions[PARTITION_COUNT_MAX];
 	uint32_t old_count;
-	/* See recovery_note_replacement(). */
-	bool is_being_replaced[PARTITION_COUNT_MAX];
 	/* The members are told the higher of a partition's rank and its old version. */
 	uint64_t best[PARTITION_COUNT_MAX];
 	/* See recovery_note_loaded(). An epoch becomes 0 when its partition is taken or forgotten. */
@@ -66,6 +64,9 @@ struct recovery {
 	uint32_t open_count; /* So many partitions are not IDLE. */
 	uint64_t claimed_ms; /* The operator last gave up an owner at this time. */
 	struct recovery_offers offers;
+	/* See recovery_watch_replacements(). */
+	bool (*is_being_replaced)(const void *context, uint32_t partition);
+	const void *context;
 	/* These are the table's losses, and those that this node has noted and the table still lacks. */
 	struct partition_loss loss;
 	uint64_t loss_accepted_at_ms; /* This node last heard of an acceptance at this time. */

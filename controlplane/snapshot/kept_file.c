@@ -182,7 +182,8 @@ static void load_sections(struct kept_load *load, FILE *file, uint64_t id)
 	     i = (i + 1) % SECTIONS_AHEAD) {
 		const struct snapshot_section *head = &load->sections[i].head;
 
-		if (!may_go_on(options, file) || kept_copy_is_room_short(options->dataplane) ||
+		if (!may_go_on(options, file) ||
+		    spare_room_is_short(options->dataplane, ROOM_FOR_COPY) ||
 		    !kept_section_read(file, id, &load->sections[i]) ||
 		    head->partition >= count_partitions(options))
 			return;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Carries a node's copies over its restart, so that it is then sent only what has changed.
  *
- * The file is only a hint, like the kept copies that come from it (copies/kept_copy.h). It may be
+ * The file is only a hint, like the kept copies that come from it (copies/spare_copy.h). It may be
  * old, and may end anywhere. So it is never synced, and no fault of it fails a stop or a start.
  */
 #ifndef CONTROLPLANE_SNAPSHOT_KEPT_FILE_H

@@ -251,6 +251,16 @@ uint64_t replication_apply_ignored_ms(const struct replication_apply *apply, uin
 		       : __atomic_load_n(&apply->instances[instance].ignored_ms, __ATOMIC_RELAXED);
 }
 
+void replication_apply_note_starved(struct replication_apply *apply, uint32_t partition)
+{
+	taken_note_starved(&apply->taken[partition]);
+}
+
+uint64_t replication_apply_starved(const struct replication_apply *apply, uint32_t partition)
+{
+	return __atomic_load_n(&apply->taken[partition].starved_copy, __ATOMIC_RELAXED);
+}
+
 uint64_t replication_apply_all_answered_ms(const struct replication_apply *apply)
 {
 	uint32_t count = __atomic_load_n(&apply->source_count, __ATOMIC_RELAXED);

@@ -97,6 +97,11 @@ uint64_t replication_apply_answered_ms(const struct replication_apply *apply, ui
  */
 uint64_t replication_apply_ignored_ms(const struct replication_apply *apply, uint32_t partition);
 
+/* Notes that a batch of the partition's copy has found no memory. */
+void replication_apply_note_starved(struct replication_apply *apply, uint32_t partition);
+/* Returns the partition's last copy that has found no memory, or 0. Any thread may ask. */
+uint64_t replication_apply_starved(const struct replication_apply *apply, uint32_t partition);
+
 /* Returns the time since which the quietest incoming stream with copies has applied nothing new, or
  * UINT64_MAX if there is no such stream. Any thread may ask.
  */

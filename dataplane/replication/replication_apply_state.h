@@ -38,6 +38,8 @@ struct instance {
 struct taken {
 	/* This number identifies the partition's incoming copy. It is 0 if there is none. */
 	uint64_t copy;
+	/* This copy was the last to run out of memory. It is naturally atomic. */
+	uint64_t starved_copy;
 	/* This is the sender's index in 'instances', or NOBODY. It is naturally atomic. */
 	uint16_t instance;
 	/* This is the stream's index in 'sources', or NOBODY before its first record. It is
@@ -161,6 +163,12 @@ static inline bool taken_has_room(const struct replication_apply *apply, uint32_
 {
 	return !apply->taken[partition].keeps_reserve || apply->taken[partition].is_refill ||
 	       shard_find_limit(apply->shard, ROOM_FOR_COPY) == ROOM_NO_LIMIT;
+}
+
+/* This precedes the refusal, so the control thread knows it when the owner dismisses the copy. */
+static inline void taken_note_starved(struct taken *taken)
+{
+	__atomic_store_n(&taken->starved_copy, taken->copy, __ATOMIC_RELAXED);
 }
 
 #endif

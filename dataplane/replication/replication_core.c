@@ -14,6 +14,7 @@
 #include "dataplane/replication/replication_take.h"
 #include "dataplane/replication/replication_wait.h"
 #include "dataplane/transport/transport_peer_room.h"
+#include "storage/shard_shelf.h"
 
 /* A command of the control plane waits at most so long for a copy to catch up. */
 #define AWAIT_MS 500u
@@ -297,7 +298,7 @@ static bool begin_copy(struct core *core, struct partition *partition,
 	if (command->is_refill)
 		replication_apply_refill(core->replication->apply, command->partition);
 	if (command->keeps_items)
-		partition_reopen_copy(partition);
+		shard_reopen_copy(core->shard, partition);
 	else
 		partition_begin_copy(partition, true);
 	return true;

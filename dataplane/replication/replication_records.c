@@ -43,6 +43,8 @@ static void refuse(struct replication_apply *apply, uint64_t copy, uint16_t part
 static void give_up(struct replication_apply *apply, uint16_t partition,
 		    enum wire_refusal_reason reason)
 {
+	if (reason == WIRE_REFUSED_NO_SPACE)
+		taken_note_starved(&apply->taken[partition]);
 	refuse(apply, apply->taken[partition].copy, partition, reason);
 	apply->taken[partition].is_refused = true;
 }

@@ -146,7 +146,9 @@ static bool run(struct core *core, struct partition *partition, struct partition
 		if (command->slot_max > 0)
 			return drop(core, partition, command, work_max);
 		/* An old or kept copy only stops taking writes, and keeps all its slots. */
-		if (command->keeps_items && partition_is_importing(partition))
+		if (!command->keeps_items)
+			shard_restore_copy(core->shard, partition);
+		else if (partition_is_importing(partition))
 			partition_begin_merging(partition);
 		break;
 	case PARTITION_FORGET:
@@ -293,6 +295,9 @@ static bool run_next(struct core *core, uint32_t work_max)
 	if (command->kind < PARTITION_COPY_TO)
 		note_move(core, partition, was_moving); /* replication counts its own */
 	if (is_over) {
+		if (command->kind == PARTITION_APPLY && !command->is_ok && core->replication)
+			replication_apply_note_starved(core->replication->apply,
+						       command->partition);
 		advance_queue(&core->command_queues, command);
 		answer(partition, command);
 	} else {

@@ -33,16 +33,23 @@ void sim_check_kept(struct sim *sim, uint32_t index)
 		struct partition *copy = unit_dataplane_partition(&node->dataplane, p);
 		const struct replica *replica = &manager->replica[p];
 		const bool is_kept =
-			replica->kept.version != 0 && replica_is(replica, MANAGER_IDLE);
+			replica->spare.kind == SPARE_KEPT && replica_is(replica, MANAGER_IDLE);
 		const bool catches_up = replica->held.way == SYNC_BY_CATCH_UP &&
 					replica_is(replica, MANAGER_FOLLOWING) &&
 					partition_is_merging(copy);
 
+		if (replica->spare.kind == SPARE_OLD && !replica->has_command &&
+		    partition_is_merging(copy))
+			sim_history_violate(
+				&sim->history, INVARIANT,
+				"node %u takes a changed copy of partition %u for a last resort",
+				index, p);
 		if (!is_kept && !catches_up)
 			continue;
 		if (sim_node_serves(node, p) || !partition_is_merging(copy) ||
 		    replica->entry.epoch != 0 ||
-		    recovery_of(node->cluster)->offers.old_versions[p] != 0 ||
+		    (recovery_of(node->cluster)->offers.old_versions[p] != 0 &&
+		     replica->spare.kind != SPARE_COMPARED) ||
 		    recovery_stage(node->cluster, p) != RECOVERY_IDLE)
 			sim_history_violate(
 				&sim->history, INVARIANT,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Pipes break and their nodes die at each frame, and kept copies catch up or give way. */
 #include "controlplane/migration/copies/manager_state.h"
+#include "controlplane/recovery/recovery_state.h"
 #include "storage/version.h"
 #include "tests/simulation/move_scenes.h"
 
@@ -158,6 +159,67 @@ QUIET_SCENE(an_old_copy_catches_up, THREE_NODES, .copies = 2,
 	return_after_cut(sim);
 }
 
+static struct partition_stats stats_at(const struct sim *sim, uint32_t index)
+{
+	struct partition_stats stats;
+
+	partition_stats(unit_dataplane_partition(data_at(sim, index), P), &stats);
+	return stats;
+}
+
+static uint64_t offered_at(const struct sim *sim, uint32_t index)
+{
+	return recovery_of(node_at(sim, index)->cluster)->offers.old_versions[P];
+}
+
+/* The owner dies before the first change, after a write of the stream, or after the forgetting. */
+QUIET_SCENES(an_old_copy_is_a_last_resort_until_its_first_change, 3, THREE_NODES, .copies = 2,
+	     .layout = &(struct sim_layout){ .witnesses = 4 })
+{
+	const uint32_t backup = 3 - fill_two_copies(sim);
+	const struct partition_stats old = stats_at(sim, backup);
+
+	cut_off(sim, backup);
+	run_ms(sim, 15000);
+	CU_ASSERT(unit_dataplane_put(data_at(sim, 0), P, 1, 0, VALUE_SIZE, 0));
+	migrator_at(sim, 0)->options.migration.bytes_per_s = 200;
+	sim_mend(sim);
+	RUN_UNTIL(sim, WAIT_MS_MAX, replica_at(sim, backup, P)->spare.kind == SPARE_COMPARED);
+	run_ms(sim, 200);
+	CU_ASSERT_EQUAL(offered_at(sim, backup), old.version_last);
+	if (variant == 1)
+		CU_ASSERT(unit_dataplane_put(data_at(sim, 0), P, 0, 0, VALUE_SIZE, 0));
+	RUN_UNTIL(sim, WAIT_MS_MAX, variant == 0 || stats_at(sim, backup).digest != old.digest);
+	sim_crash_node(sim, 0);
+	run_ms(sim, 100);
+	CU_ASSERT_EQUAL(offered_at(sim, backup), variant == 0 ? old.version_last : 0);
+	sim_restart_node(sim, 0);
+	RUN_UNTIL(sim, WAIT_MS_MAX, find_server(sim) < NODES);
+	if (variant == 0)
+		expect_values(sim, find_server(sim));
+	else
+		CU_ASSERT_EQUAL(stats_at(sim, find_server(sim)).items, 0);
+}
+
+/* The memory is back at once, so the copy need not give way. A batch fails, or else a write. */
+QUIET_SCENES(a_copy_that_ran_out_of_memory_is_not_kept, 2, THREE_NODES, .copies = 2,
+	     .is_filling = true)
+{
+	const uint32_t target = fill_two_copies(sim);
+	const struct replica *replica = replica_at(sim, target, P);
+
+	load_copy(sim, target, P, 100, 0);
+	migrator_at(sim, 0)->options.migration.bytes_per_s = 10000;
+	CU_ASSERT_EQUAL(import(sim, target, P), 0);
+	RUN_UNTIL(sim, WAIT_MS_MAX, stats_at(sim, target).items > 100);
+	sim_squeeze(sim, target, 0);
+	items.writes_per_ms = variant;
+	RUN_UNTIL(sim, WAIT_MS_MAX, !replica_is(replica, MANAGER_FOLLOWING));
+	sim_relieve(sim, target);
+	CU_ASSERT_FALSE(replica->command.keeps_items);
+	RUN_UNTIL(sim, 100, stats_at(sim, target).items == 0);
+}
+
 /* The copy is from an era that the voters have forgotten, and had reached a later epoch. */
 QUIET_SCENE(a_kept_copy_that_is_newer_than_the_owner_is_dropped, THREE_NODES)
 {
@@ -180,7 +242,7 @@ QUIET_SCENE(a_recovery_serves_no_kept_copy, THREE_NODES)
 	run_to_death(sim, 2);
 	run_ms(sim, 15000);
 	load_copy(sim, 1, 0, KEYS, 0);
-	CU_ASSERT_NOT_EQUAL(replica_at(sim, 1, 0)->kept.version, 0);
+	CU_ASSERT_EQUAL(replica_at(sim, 1, 0)->spare.kind, SPARE_KEPT);
 	sim_node_claim(node_at(sim, 1), sim->now_us, 0, &claims);
 	RUN_UNTIL(sim, 8000, serves(sim, 1, 0));
 	CU_ASSERT_PTR_NULL(unit_dataplane_get(data_at(sim, 1), 0, KEYS - 1));
@@ -190,8 +252,8 @@ QUIET_SCENE(a_kept_copy_goes_when_nobody_asks_for_it, THREE_NODES)
 {
 	fill(sim);
 	load_copy(sim, 1, P, KEYS, 0);
-	CU_ASSERT(migrator_at(sim, 1)->manager->spare.kept > (uint64_t)KEYS * VALUE_SIZE);
-	RUN_UNTIL(sim, WAIT_MS_MAX, migrator_at(sim, 1)->manager->spare.kept == 0);
+	CU_ASSERT(migrator_at(sim, 1)->manager->spare.bytes > (uint64_t)KEYS * VALUE_SIZE);
+	RUN_UNTIL(sim, WAIT_MS_MAX, migrator_at(sim, 1)->manager->spare.bytes == 0);
 	expect_empty(sim, 1);
 }
 
@@ -202,7 +264,7 @@ QUIET_SCENE(a_kept_copy_gives_its_room_to_another_partition, THREE_NODES, .is_fi
 	sim_squeeze(sim, 1, 6);
 	CU_ASSERT_EQUAL(import(sim, 1, P), 0);
 	RUN_UNTIL(sim, 8000, serves(sim, 1, P));
-	CU_ASSERT_EQUAL(replica_at(sim, 1, 0)->kept.version, 0);
+	CU_ASSERT_EQUAL(replica_at(sim, 1, 0)->spare.kind, SPARE_NONE);
 	expect_values(sim, 1);
 }
 
@@ -262,6 +324,8 @@ int main(void)
 		UNIT_TEST(a_store_catches_up_after_a_cut),
 		UNIT_TEST(a_cache_catches_up_after_a_cut),
 		UNIT_TEST(an_old_copy_catches_up),
+		UNIT_TEST(an_old_copy_is_a_last_resort_until_its_first_change),
+		UNIT_TEST(a_copy_that_ran_out_of_memory_is_not_kept),
 		UNIT_TEST(a_kept_copy_that_is_newer_than_the_owner_is_dropped),
 		UNIT_TEST(a_recovery_serves_no_kept_copy),
 		UNIT_TEST(a_kept_copy_goes_when_nobody_asks_for_it),

@@ -518,34 +518,84 @@ static uint32_t count_shelved(const struct sim *sim, uint32_t index)
 	uint32_t count = 0;
 
 	for (uint32_t p = 0; p < sim->partition_count; p++)
-		count += manager->replica[p].shelved.version != 0;
+		count += manager->replica[p].spare.kind == SPARE_SHELVED;
 	return count;
 }
 
 /* Repairs the link, but holds all batches up. Returns the node that has gone on. */
-static uint32_t hold_new_copies_up(struct sim *sim)
+static uint32_t begin_new_copies(struct sim *sim)
 {
 	const uint32_t alone = break_link(sim);
 
 	sim_mend(sim);
 	sim_link_of(sim, alone, 1 - alone)->free_us = sim->now_us + 9 * SECOND_US;
 	sim_run_for(sim, 8 * SECOND_US, NULL);
-	return alone;
-}
-
-static uint32_t begin_new_copies(struct sim *sim)
-{
-	const uint32_t alone = hold_new_copies_up(sim);
-
 	CU_ASSERT(count_shelved(sim, 1 - alone) > 0);
 	return alone;
 }
 
-SCENE(a_node_that_evicts_shelves_nothing, .copies = 2, .layout = &pair)
+/* Takes all free memory of the node for a moment, and returns the bytes of its old copies. */
+static uint64_t squeeze_old_copies(struct sim *sim, uint32_t index)
 {
+	const struct replica_manager *manager =
+		migrator_manager(sim->servers[index].node->migrator);
+	uint64_t bytes = 0;
+
+	sim_squeeze(sim, index, 0);
+	sim_run_for(sim, 500 * MS, NULL);
+	sim_relieve(sim, index);
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		bytes += spare_room_of(manager, &manager->replica[p]).bytes;
+	return bytes;
+}
+
+SCENE(a_node_that_evicts_shelves_while_it_has_room, .copies = 2, .layout = &pair,
+      .is_filling = true)
+{
+	uint32_t other, shelved;
+
 	for (uint32_t i = 0; i < 2; i++)
 		sim->servers[i].node->dataplane.node.cores[0]->shard->policy = EVICTION_ON;
-	CU_ASSERT_EQUAL(count_shelved(sim, 1 - hold_new_copies_up(sim)), 0);
+	other = 1 - begin_new_copies(sim);
+	shelved = count_shelved(sim, other);
+	squeeze_old_copies(sim, other);
+	CU_ASSERT(count_shelved(sim, other) < shelved);
+}
+
+SCENE(old_copies_give_way_to_writes, .copies = 2, .layout = &pair, .is_filling = true)
+{
+	const uint32_t alone = break_link(sim);
+	struct replica_manager *owner = sim->servers[alone].node->migrator->manager;
+
+	/* Only one partition gets its replica back. */
+	owner->options.sending_max = 1;
+	sim_mend(sim);
+	for (uint32_t ms = 0; ms < 60000 && owner->sending_count == 0; ms++)
+		sim_run_for(sim, MS, NULL);
+	owner->options.sending_max = 0;
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	CU_ASSERT(sim->servers[1 - alone].node->migrator->manager->spare.bytes > 0);
+	CU_ASSERT_EQUAL(squeeze_old_copies(sim, 1 - alone), 0);
+	owner->options.sending_max = 1;
+}
+
+SCENE(a_full_node_without_writes_keeps_its_old_copies, .copies = 2, .layout = &pair,
+      .is_filling = true)
+{
+	const uint32_t alone = break_link(sim);
+
+	CU_ASSERT(squeeze_old_copies(sim, 1 - alone) > 0);
+	sim_crash_node(sim, alone);
+}
+
+SCENE(a_last_copy_does_not_give_way, .copies = 2, .layout = &pair, .is_filling = true)
+{
+	const uint32_t alone = break_link(sim);
+
+	sim_crash_node(sim, alone);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	spare_room_make(sim->servers[1 - alone].node->migrator->manager, NULL, true);
+	CU_ASSERT(squeeze_old_copies(sim, 1 - alone) > 0);
 }
 
 /* The nodes of this seed evict, and have only four slabs. */
@@ -623,9 +673,10 @@ static const struct replica *invite(struct sim *sim, uint32_t percent)
 	struct room room;
 
 	dataplane_room(manager->options.dataplane, DATAPLANE_ANY_PARTITION, &room);
-	while (replica < manager->replica + sim->partition_count - 1 && !replica->has_old_copy)
+	while (replica < manager->replica + sim->partition_count - 1 &&
+	       replica->spare.kind != SPARE_OLD)
 		replica++;
-	CU_ASSERT(replica->has_old_copy);
+	CU_ASSERT(replica->spare.kind == SPARE_OLD);
 	backup_hear(
 		manager, replica, sim_node_id(1 - other),
 		&(struct copy_note){
@@ -638,7 +689,7 @@ static const struct replica *invite(struct sim *sim, uint32_t percent)
 			.bytes = find_misfit(&room, refill_covers(manager, replica->partition)
 							    ? ROOM_FOR_REFILL
 							    : ROOM_FOR_COPY) +
-				 manager->spare.old * percent / 100 });
+				 manager->spare.bytes * percent / 100 });
 	sim_run_for(sim, SECOND_US, NULL);
 	return replica;
 }
@@ -647,7 +698,7 @@ SCENE(an_old_copy_goes_if_only_one_copy_fits, .copies = 2, .layout = &pair, .is_
 {
 	const struct replica *replica = invite(sim, 1);
 
-	CU_ASSERT(!replica->has_old_copy && replica->shelved.version == 0);
+	CU_ASSERT(replica->spare.kind == SPARE_NONE);
 }
 
 SCENE(an_old_copy_stays_if_the_new_one_cannot_fit, .copies = 2, .layout = &pair, .is_filling = true)
@@ -655,7 +706,7 @@ SCENE(an_old_copy_stays_if_the_new_one_cannot_fit, .copies = 2, .layout = &pair,
 	const struct replica *replica = invite(sim, 110);
 
 	CU_ASSERT_EQUAL(replica->taking.obstacle, MIGRATION_OUT_OF_MEMORY);
-	CU_ASSERT(replica->has_old_copy);
+	CU_ASSERT(replica->spare.kind == SPARE_OLD);
 }
 
 SCENE(an_old_copy_goes_before_an_older_file, .copies = 2, .layout = &pair,
@@ -753,7 +804,10 @@ int main(void)
 		UNIT_TEST(an_old_copy_outlives_the_end_that_went_on),
 		UNIT_TEST(an_old_copy_behind_a_broken_link_is_awaited),
 		UNIT_TEST(a_stop_saves_the_last_old_copy),
-		UNIT_TEST(a_node_that_evicts_shelves_nothing),
+		UNIT_TEST(a_node_that_evicts_shelves_while_it_has_room),
+		UNIT_TEST(old_copies_give_way_to_writes),
+		UNIT_TEST(a_full_node_without_writes_keeps_its_old_copies),
+		UNIT_TEST(a_last_copy_does_not_give_way),
 		UNIT_TEST(old_copies_give_way_to_eviction),
 		UNIT_TEST(an_old_copy_outlives_an_unfinished_new_one),
 		UNIT_TEST(an_old_copy_comes_back_without_a_majority),

@@ -8,7 +8,7 @@
 #include "controlplane/membership/node.h"
 #include "controlplane/membership/partition_entry.h"
 #include "controlplane/membership/note_message.h"
-#include "controlplane/migration/copies/kept_copy.h"
+#include "controlplane/migration/sync/migration.h"
 #include "controlplane/util/state_machine.h"
 
 /* The process at the other end of a copy. */
@@ -55,9 +55,8 @@ struct held_copy {
 	uint64_t heard_ms; /* of the last COPY, once the copy is closed; else of its beginning */
 	uint64_t claim_at_ms;
 	uint64_t tell_at_ms;
-	/* The items came this way. A catch-up began with this kept copy. */
+	/* The items came this way. */
 	enum sync_way way;
-	struct kept_copy kept;
 	bool is_verified;
 	bool is_dismissed;
 	bool has_peer_served; /* the peer is known to serve; in a move, since the hand-over */

@@ -158,7 +158,7 @@ static void forget(struct replica_manager *manager, struct replica *replica)
 
 static void step_idle(struct replica_manager *manager, struct replica *replica)
 {
-	if (old_copy_step(manager, replica) || kept_copy_step(manager, replica))
+	if (spare_step(manager, replica))
 		return;
 	if (is_orphan(manager, replica->partition) &&
 	    !must_take_again(manager, replica->partition)) {
@@ -271,8 +271,8 @@ static void run_one(struct replica_manager *manager, struct replica *replica)
 	if (replica->has_command)
 		command_submit(manager->options.dataplane, &replica->command);
 	ownership_run(manager, replica);
-	old_copy_offer(manager, replica);
-	old_copy_count(manager, replica);
+	spare_offer(manager, replica);
+	spare_room_count(manager, replica);
 	plan_run(manager, replica);
 }
 
@@ -393,7 +393,7 @@ static void run_all(struct replica_manager *manager)
 	if (manager->backups_wanted > 0 && !manager_prepare(manager, COPY_BACKUP))
 		return;
 	refill_look(manager);
-	kept_copy_watch_room(manager);
+	spare_room_watch(manager);
 	run_due(manager);
 	if (manager->candidate_count > 0)
 		manager->counters.deposals = manager->deposals;
@@ -613,7 +613,7 @@ bool manager_keep_copy(struct replica_manager *manager, uint32_t partition)
 {
 	if (!make_roles(manager))
 		return false;
-	kept_copy_adopt(manager, &manager->replica[partition]);
+	spare_adopt(manager, &manager->replica[partition]);
 	manager_wake(manager, partition);
 	return true;
 }
@@ -627,6 +627,11 @@ void manager_give_up(struct replica_manager *manager, uint32_t partition,
 
 /* ---- life ---- */
 
+static bool is_being_replaced(const void *manager, uint32_t partition)
+{
+	return manager_view(manager, partition).is_being_replaced;
+}
+
 struct replica_manager *manager_create(const struct manager_options *options)
 {
 	struct replica_manager *manager = calloc(1, sizeof(*manager));
@@ -638,6 +643,7 @@ struct replica_manager *manager_create(const struct manager_options *options)
 	manager->gossip = cluster_gossip(options->cluster);
 	manager->members = gossip_membership(manager->gossip);
 	cluster_listen(options->cluster, (struct cluster_listener){ manager, hear });
+	recovery_watch_replacements(options->cluster, is_being_replaced, manager);
 	return manager;
 }
 
@@ -646,6 +652,7 @@ void manager_destroy(struct replica_manager *manager)
 	if (!manager)
 		return;
 	cluster_listen(manager->options.cluster, (struct cluster_listener){ 0 });
+	recovery_watch_replacements(manager->options.cluster, NULL, NULL);
 	manager_free_probes(manager);
 	free(manager->letters);
 	free(manager->replica);

@@ -31,7 +31,7 @@ struct full_syncs;
  * owner has left it out and may name it again.
  *
  * A copy that is voted out may keep its items in IDLE, and go to CLAIMING as a last resort: see
- * old_copy.h. That reports a loss, so the following rules do not cover it.
+ * spare_copy.h. That reports a loss, so the following rules do not cover it.
  *
  * Four rules keep every acknowledged write:
  * 1. Replies wait for a backup from before an entry names it until the table has one that does not.
@@ -141,7 +141,7 @@ struct manager_view {
 	bool is_settled;      /* no vote, command or first copy is under way */
 	bool has_move_target; /* it is a migration target, or has handed over to one */
 	bool may_be_stale;    /* a cache is about to delete the items, which may be outdated */
-	/* The partition's items are only a part of a copy: see old_copy.h. */
+	/* The partition's items are only a part of a copy: see spare_copy.h. */
 	bool is_being_replaced;
 	bool may_be_last; /* it has all items of a partition that is between two owners */
 };

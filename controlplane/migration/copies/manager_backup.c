@@ -33,8 +33,8 @@ void backup_drop(struct replica_manager *manager, struct replica *replica)
 			    replica->held.number);
 	full_sync_end(manager->options.syncs, replica->partition);
 	replica->entry = (struct partition_entry){ 0 };
-	replica->has_old_copy = false;
-	replica->kept = (struct kept_copy){ 0 };
+	if (replica->spare.kind != SPARE_SHELVED)
+		replica->spare.kind = SPARE_NONE;
 	manager_move(manager, replica, MANAGER_DROPPING);
 	manager_command(manager, replica, PARTITION_DROP)->slot_max = UINT32_MAX;
 }
@@ -158,7 +158,7 @@ static struct room_need expect_arrivals(struct replica_manager *manager,
 
 		/* The entries of an old copy are free before the new one needs them. */
 		sum.entries += need.entries -
-			       RTE_MIN(need.entries, old_copy_room(manager, replica).entries);
+			       RTE_MIN(need.entries, spare_room_of(manager, replica).entries);
 		sum.bytes += need.bytes;
 	}
 	return sum;
@@ -171,11 +171,6 @@ static enum room_use find_use(const struct replica_manager *manager, const struc
 	return refill_covers(manager, replica->partition) ? ROOM_FOR_REFILL : ROOM_FOR_COPY;
 }
 
-static bool has_any_old_copy(const struct replica *replica)
-{
-	return replica->has_old_copy || replica->shelved.version != 0;
-}
-
 static bool fits_offer(const struct replica_manager *manager, const struct replica *replica,
 		       enum room_use use, struct room_need freed)
 {
@@ -185,47 +180,29 @@ static bool fits_offer(const struct replica_manager *manager, const struct repli
 	return has_room_for(manager, replica->partition, use, subtract_need(need, freed));
 }
 
-/* A shelf frees the old copy's entries of the index. It must not make this node refuse writes. A
- * node that evicts has no shelves, because their items would keep it from emptying their slabs.
+/* The offered copy takes the place of the partition's spare one, or arrives beside its shelf. A
+ * shelf frees only entries of the index, and must not make this node refuse writes.
  */
-static bool fits_beside_old_copy(const struct replica_manager *manager,
-				 const struct replica *replica)
+static bool fits_now(const struct replica_manager *manager, const struct replica *replica,
+		     enum sync_way way)
 {
-	const enum room_use use = find_use(manager, replica);
-	struct room room;
+	struct room_need freed = spare_room_of(manager, replica);
+	enum room_use use = find_use(manager, replica);
 
-	dataplane_room(manager->options.dataplane, replica->partition, &room);
-	return !room.evicts &&
-	       fits_offer(manager, replica, use > ROOM_FOR_WRITES ? use : ROOM_FOR_WRITES,
-			  (struct room_need){ .entries = old_copy_room(manager, replica).entries });
+	if (replica->spare.kind >= SPARE_OLD && way != SYNC_BY_CATCH_UP && freed.bytes > 0) {
+		use = use > ROOM_FOR_WRITES ? use : ROOM_FOR_WRITES;
+		freed.bytes = 0;
+	}
+	return fits_offer(manager, replica, use, freed);
 }
 
-static bool fits_in_place(const struct replica_manager *manager, const struct replica *replica)
-{
-	return fits_offer(manager, replica, find_use(manager, replica),
-			  old_copy_room(manager, replica));
-}
-
-/* Whether the kept copies of other partitions take room that the offered one lacks. */
-static bool awaits_kept_room(const struct replica_manager *manager, const struct replica *replica)
-{
-	const struct room_need freed = { manager->spare.kept + replica->counted.old, UINT64_MAX };
-
-	return manager->spare.kept > replica->counted.kept && !fits_in_place(manager, replica) &&
-	       fits_offer(manager, replica, find_use(manager, replica), freed);
-}
-
-/* A node that is full of old copies may have to drop several before the first new one fits. */
+/* Whether the offered copy may fit when spare copies have given way. */
 static bool may_come_to_fit(const struct replica_manager *manager, const struct replica *replica)
 {
-	struct room_need freed = old_copy_room(manager, replica);
+	const struct room_need freed = { manager->spare.bytes, UINT64_MAX };
 
-	if (fits_in_place(manager, replica) || awaits_kept_room(manager, replica))
-		return true;
-	if (!has_any_old_copy(replica))
-		return false;
-	freed.bytes = manager->spare.old;
-	return fits_offer(manager, replica, find_use(manager, replica), freed);
+	return manager->now_ms < manager->spare.freed_ms ||
+	       (freed.bytes > 0 && fits_offer(manager, replica, find_use(manager, replica), freed));
 }
 
 static enum copy_reason judge_invitation(struct replica_manager *manager, struct replica *replica)
@@ -242,67 +219,46 @@ static enum copy_reason judge_invitation(struct replica_manager *manager, struct
 	    offer->epoch !=
 		    cluster_table_epoch(cluster_owners(manager->options.cluster), offer->partition))
 		return COPY_REASON_BUSY;
-	return !may_come_to_fit(manager, replica) || !manager_prepare(manager, kind)
-		       ? COPY_REASON_NO_MEMORY
-		       : COPY_REASON_NONE;
+	return manager_prepare(manager, kind) ? COPY_REASON_NONE : COPY_REASON_NO_MEMORY;
 }
 
-/* Readies the partition for the offered copy, and chooses its way. Returns false if the offer has to
- * be judged again later.
- */
-static bool make_way(struct replica_manager *manager, struct replica *replica, enum sync_way *way)
+static void refuse_offer(struct replica_manager *manager, struct replica *replica,
+			 enum copy_reason reason)
 {
-	const struct manager_host *host = &manager->options.host;
-
-	*way = kept_copy_find_way(manager, replica);
-	if (awaits_kept_room(manager, replica)) {
-		kept_copy_want_room(manager);
-		return false;
-	}
-	if (*way == SYNC_BY_CATCH_UP && fits_in_place(manager, replica)) {
-		const enum trial_result trial =
-			replica->has_old_copy
-				? host->try_pipe(host->context, replica->held.offerer.instance.id)
-				: TRIAL_HAS_PASSED;
-
-		if (trial != TRIAL_IS_LATE)
-			return trial == TRIAL_HAS_PASSED;
-	}
-	if (replica->kept.version != 0) {
-		backup_drop(manager, replica);
-		return false;
-	}
-	return !has_any_old_copy(replica) ||
-	       old_copy_make_way(manager, replica, fits_beside_old_copy(manager, replica));
+	if (reason == COPY_REASON_NO_MEMORY)
+		replica->taking.obstacle = MIGRATION_OUT_OF_MEMORY;
+	decline(manager, replica->held.offerer.instance.id, &replica->held.offer, reason);
+	replica->held.offer.kind = 0;
 }
 
-/* The partition's old or kept copy becomes the beginning of the new one. */
-static void begin_catch_up(const struct replica_manager *manager, struct replica *replica)
+/* Returns whether the offered copy can begin. Otherwise it is refused, or judged again later. */
+static bool admit_offer(struct replica_manager *manager, struct replica *replica,
+			enum sync_way *way)
 {
-	replica->held.kept =
-		(struct kept_copy){ kept_copy_version(manager, replica), replica->kept.failures };
-	replica->kept = (struct kept_copy){ 0 };
-	replica->has_old_copy = false;
-	replica->command.keeps_items = true;
+	const enum copy_reason reason = judge_invitation(manager, replica);
+
+	if (reason != COPY_REASON_NONE)
+		refuse_offer(manager, replica, reason);
+	else if (!spare_find_way(manager, replica, way))
+		return false;
+	else if (fits_now(manager, replica, *way))
+		return spare_make_way(manager, replica, *way);
+	else if (may_come_to_fit(manager, replica))
+		spare_room_make(manager, *way == SYNC_BY_CATCH_UP ? NULL : replica,
+				manager->now_ms >= manager->spare.replaced_ms);
+	else
+		refuse_offer(manager, replica, COPY_REASON_NO_MEMORY);
+	return false;
 }
 
 void backup_take_offer(struct replica_manager *manager, struct replica *replica)
 {
 	struct held_copy *held = &replica->held;
-	enum copy_reason reason;
 	enum sync_way way;
 
 	if (full_sync_find(manager->options.syncs, replica->partition))
 		return; /* an earlier one is ending */
-	reason = judge_invitation(manager, replica);
-	if (reason != COPY_REASON_NONE) {
-		if (reason == COPY_REASON_NO_MEMORY)
-			replica->taking.obstacle = MIGRATION_OUT_OF_MEMORY;
-		decline(manager, held->offerer.instance.id, &held->offer, reason);
-		held->offer.kind = 0;
-		return;
-	}
-	if (!make_way(manager, replica, &way))
+	if (!admit_offer(manager, replica, &way))
 		return;
 	manager->invited_ms = manager->now_ms;
 	replica->entry = (struct partition_entry){ 0 };
@@ -312,8 +268,7 @@ void backup_take_offer(struct replica_manager *manager, struct replica *replica)
 	turn_to_offer(manager, held);
 	follow(manager, replica, PARTITION_BEGIN_COPY);
 	held->way = way;
-	if (way == SYNC_BY_CATCH_UP)
-		begin_catch_up(manager, replica);
+	replica->command.keeps_items = way == SYNC_BY_CATCH_UP;
 	replica->command.expected = expect_arrivals(manager, replica);
 }
 
@@ -334,8 +289,8 @@ static void begin_taking(struct replica_manager *manager, struct replica *replic
 					     held->peer.instance.id };
 
 	if (replica->command.kind == PARTITION_BEGIN_COPY &&
-	    !full_sync_receive(manager->options.syncs, name, held->way, held->kept.version))
-		backup_drop(manager, replica);
+	    !full_sync_receive(manager->options.syncs, name, held->way, replica->spare.version))
+		spare_retire(manager, replica);
 	else
 		tell_ready(manager, replica);
 }
@@ -351,8 +306,6 @@ static bool watch_sync(struct replica_manager *manager, struct replica *replica)
 	replica->progress.bytes = sync->bytes;
 	if (sync->state == FULL_SYNC_FAILED) {
 		replica->taking.obstacle = sync->reason;
-		replica->shelved.is_in_the_way =
-			replica->shelved.version != 0 && sync->reason == MIGRATION_OUT_OF_MEMORY;
 		return false;
 	}
 	if (replica->entry.epoch != 0 || !replica_proposal_is(replica, PROPOSAL_NONE) ||
@@ -558,10 +511,9 @@ static bool may_be_named(const struct replica_manager *manager, const struct rep
 
 static void step_closed(struct replica_manager *manager, struct replica *replica)
 {
-	if (!replica->held.is_verified)
-		kept_copy_retire(manager, replica);
-	else if (replica->entry.epoch == 0 && !may_be_named(manager, replica))
-		old_copy_retire(manager, replica);
+	if (!replica->held.is_verified ||
+	    (replica->entry.epoch == 0 && !may_be_named(manager, replica)))
+		spare_retire(manager, replica);
 	else if (replica->entry.epoch == 0)
 		return;
 	else if (is_asked_to_resume(replica))
@@ -591,7 +543,7 @@ static void end_lost_claim(struct replica_manager *manager, struct replica *repl
 	const struct partition_entry rival = replica->proposal.rival;
 
 	if (rival.epoch != replica->held.first.epoch || held_is_releasing(&replica->held)) {
-		old_copy_retire(manager, replica);
+		spare_retire(manager, replica);
 		return;
 	}
 	/* Only a later entry can name this copy again. */
@@ -675,14 +627,11 @@ void backup_step(struct replica_manager *manager, struct replica *replica)
 	if (partition_entry_compare(own, &replica->held.first) >= 0 &&
 	    partition_entry_compare(own, &replica->entry) > 0)
 		replica->entry = *own;
-	if (old_copy_watch_shelf(manager, replica))
+	if (spare_watch_new_copy(manager, replica))
 		return;
-	if (replica->held.is_dismissed || is_left_out(manager, replica)) {
-		old_copy_retire(manager, replica);
-		return;
-	}
-	if (!watch_sync(manager, replica)) {
-		backup_drop(manager, replica);
+	if (replica->held.is_dismissed || is_left_out(manager, replica) ||
+	    !watch_sync(manager, replica)) {
+		spare_retire(manager, replica);
 		return;
 	}
 	remind_peer(manager, replica);
@@ -704,11 +653,10 @@ void backup_done(struct replica_manager *manager, struct replica *replica)
 	case PARTITION_DROP:
 		replica->giving.target = 0;
 		replica->may_be_stale = false;
-		manager_move(manager, replica, MANAGER_IDLE);
-		break;
+		/* fall through */
 	case PARTITION_SHELVE:
 	case PARTITION_UNSHELVE:
-		old_copy_moved(manager, replica);
+		spare_done(manager, replica);
 		break;
 	case PARTITION_CLEAR_SHELF:
 		break;
@@ -728,7 +676,7 @@ void backup_done(struct replica_manager *manager, struct replica *replica)
 		if (command->is_ok)
 			begin_taking(manager, replica);
 		else if (command->keeps_items)
-			backup_drop(manager, replica);
+			spare_retire(manager, replica);
 		else
 			manager_move(manager, replica,
 				     command->kind == PARTITION_RESUME_COPY ? MANAGER_CLOSED

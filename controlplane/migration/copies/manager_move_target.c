@@ -196,7 +196,7 @@ static void step_following(struct replica_manager *manager, struct replica *repl
 	const struct member *owner = manager_find(manager, &held->peer.instance);
 
 	if (replica->taking.job == 0 || held_is(held, MOVE_TARGET_SHUT_OUT)) {
-		kept_copy_retire(manager, replica);
+		spare_retire(manager, replica);
 	} else if (!owner || member_is_unreached(owner)) {
 		manager_command(manager, replica, PARTITION_STOP_COPY);
 	} else if (held_is(held, MOVE_TARGET_ASKED_TO_BID)) {

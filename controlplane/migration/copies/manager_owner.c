@@ -34,10 +34,10 @@ void owner_promote(struct replica_manager *manager, struct replica *replica)
 {
 	if (replica_has_move_target(replica))
 		doubt_move(manager, replica);
-	if (replica->has_old_copy)
+	if (replica->spare.kind == SPARE_OLD)
 		recovery_note_maybe_stale(manager->options.cluster, replica->partition,
 					  LOSS_OLD_COPY);
-	replica->has_old_copy = false;
+	replica->spare = (struct spare_copy){ 0 };
 	replica->entry = replica->proposal.next;
 	replica->owner = (struct owner_side){ 0 };
 	manager_move(manager, replica, MANAGER_PROMOTING);

@@ -12,9 +12,10 @@
 #include "controlplane/migration/copies/held_copy.h"
 #include "controlplane/migration/copies/manager.h"
 #include "controlplane/migration/copies/manager_agenda.h"
-#include "controlplane/migration/copies/old_copy.h"
 #include "controlplane/migration/copies/ownership.h"
 #include "controlplane/migration/copies/refill.h"
+#include "controlplane/migration/copies/spare_copy.h"
+#include "controlplane/migration/copies/spare_room.h"
 #include "controlplane/migration/sync/full_sync.h"
 #include "controlplane/util/state_machine.h"
 #include "dataplane/dataplane.h"
@@ -116,12 +117,9 @@ struct replica {
 	bool is_parking; /* requests wait here for the next owner */
 	bool may_be_stale; /* a cache's items may be outdated, and are deleted before this node serves again */
 
-	/* The items here are those of a copy that was left out: see old_copy.h. */
-	bool has_old_copy;
-	struct shelved_copy shelved;
-	struct kept_copy kept;
-	/* The replica manager's sums have these bytes of the partition. */
-	struct spare_bytes counted;
+	struct spare_copy spare;
+	/* The replica manager's sum has these bytes of that copy. */
+	uint64_t spare_bytes;
 	struct sync_progress progress;
 	struct giving_side giving;
 	struct taking_side taking;
@@ -190,11 +188,7 @@ struct replica_manager {
 	uint64_t deposals;
 	uint64_t repair_at_ms; /* No missing copy is begun before. */
 	struct refill refill;
-	/* Until then a shelved or kept copy is expected to give its memory back. */
-	uint64_t room_due_ms;
-	struct spare_bytes spare;
-	/* The next kept copy that gets a step is dropped. */
-	bool wants_room;
+	struct spare_room spare;
 	/* This node last had copies without being able at this time. */
 	uint64_t unable_ms;
 	/* The last invitation that this node has taken. */

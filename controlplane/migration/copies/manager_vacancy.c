@@ -85,7 +85,7 @@ void vacancy_step(struct replica_manager *manager, struct replica *replica)
 	    !search(manager, replica, reason))
 		return;
 	/* The recovery would serve the items that it finds here. */
-	if (replica->kept.version != 0) {
+	if (replica->spare.kind == SPARE_KEPT) {
 		backup_drop(manager, replica);
 		return;
 	}

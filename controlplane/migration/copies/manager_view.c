@@ -36,7 +36,7 @@ struct manager_view manager_view(const struct replica_manager *manager, uint32_t
 			      replica->giving.target == 0,
 		.has_move_target = replica_has_move_target(replica),
 		.may_be_stale = replica->may_be_stale,
-		.is_being_replaced = old_copy_is_being_replaced(manager, replica),
+		.is_being_replaced = spare_is_being_replaced(manager, replica),
 		.may_be_last =
 			replica_has_move_target(replica) && held_has_handed_items(&replica->held),
 	};

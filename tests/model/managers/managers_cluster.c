@@ -317,8 +317,9 @@ bool recovery_has_last_old_copy(const struct cluster *cluster __rte_unused,
 	return false;
 }
 
-void recovery_note_replacement(struct cluster *cluster __rte_unused,
-			       uint32_t partition __rte_unused, bool is_under_way __rte_unused)
+void recovery_watch_replacements(struct cluster *cluster __rte_unused,
+				 bool (*is_being_replaced)(const void *, uint32_t) __rte_unused,
+				 const void *context __rte_unused)
 {
 }
 
@@ -330,7 +331,7 @@ bool partition_is_copy(const struct partition *partition __rte_unused)
 
 bool partition_is_merging(const struct partition *partition __rte_unused)
 {
-	abort();
+	return false;
 }
 
 enum recovery_old_copy recovery_judge_old_copy(const struct cluster *cluster __rte_unused,

@@ -309,6 +309,12 @@ struct room_need dataplane_room_needed(const struct dataplane *dataplane __rte_u
 	return (struct room_need){ 0 };
 }
 
+bool dataplane_copy_lacked_memory(const struct dataplane *dataplane __rte_unused,
+				  uint32_t partition __rte_unused, uint64_t copy __rte_unused)
+{
+	return false;
+}
+
 bool dataplane_sweeps_shelves(const struct dataplane *dataplane __rte_unused)
 {
 	return false;

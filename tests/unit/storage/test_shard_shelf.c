@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A copy returns from its shelf as it was, whatever the partition has held meanwhile. */
 #include "storage/partition_databases.h"
+#include "storage/shard_copy.h"
 #include "storage/shard_shelf.h"
 #include "tests/unit/storage/large_fixture.h"
 
@@ -83,6 +84,38 @@ static void a_copy_returns_with_its_items_and_flushes(void)
 	drop_and_expect_no_blocks(&fixture);
 }
 
+static void only_an_unchanged_copy_is_restored(void)
+{
+	enum { NOTHING, FORGET, WRITE, CHANGE_COUNT };
+
+	for (uint32_t change = 0; change < CHANGE_COUNT; change++) {
+		struct partition *partition;
+		struct fixture fixture;
+		struct record flush, record;
+		enum status status;
+
+		open_with_keys(&fixture);
+		partition = fixture_partition(&fixture);
+		record = record_of_item(fixture_get(&fixture, 0));
+		shard_flush(fixture.shard, 0, 2 * FIXTURE_NOW_MS);
+		flush = record_of_database_flush(partition_version_next(partition), 3);
+		partition_flush_database(partition, &flush);
+		partition_become_copy(partition);
+		shard_reopen_copy(fixture.shard, partition);
+		shard_forget(fixture.shard, partition, &record, change == FORGET);
+		record.version = flush.version + 1;
+		shard_apply(fixture.shard, partition, &record, change == WRITE, &status);
+		shard_restore_copy(fixture.shard, partition);
+		CU_ASSERT_EQUAL(partition_is_merging(partition), change != NOTHING);
+		if (change == NOTHING) {
+			CU_ASSERT_EQUAL(partition_version(partition), flush.version);
+			CU_ASSERT_EQUAL(partition_flush_at_ms(partition), 2 * FIXTURE_NOW_MS);
+			CU_ASSERT(partition_has_hidden_items(partition));
+		}
+		drop_and_expect_no_blocks(&fixture);
+	}
+}
+
 static void a_cleared_shelf_frees_its_items(void)
 {
 	struct fixture fixture;
@@ -108,6 +141,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_copy_returns_with_its_items_and_flushes),
+		UNIT_TEST(only_an_unchanged_copy_is_restored),
 		UNIT_TEST(a_cleared_shelf_frees_its_items),
 		UNIT_TEST(a_full_memory_has_no_shelf),
 		{ NULL, NULL },
