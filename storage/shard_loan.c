@@ -76,6 +76,7 @@ void shard_loan_count_script(struct shard *shard)
 
 /* Several uploads may have begun before the loan. Later ones take turns: see large_upload.c. The
  * shard also grows by the uploads of owners whose replica it is, which must not use up the loan.
+ * That growth includes what has arrived of its own uploads.
  */
 static uint64_t slabs_max(const struct shard *shard)
 {
@@ -91,7 +92,7 @@ static uint64_t slabs_max(const struct shard *shard)
 		return LABEL_SLABS / 2;
 	large_uploads_stats(shard->uploads, &uploads);
 	return LABEL_SLABS + ITEM_CLASS_COUNT +
-	       (uploads.bytes + growth) / LARGE_PART_SIZE / PARTS_PER_SLAB;
+	       MAX(uploads.bytes, growth) / LARGE_PART_SIZE / PARTS_PER_SLAB;
 }
 
 /* A snapshot loads only if its items exceed the node's limit by less than the reserve. Labels are saved, so all workers share half of that. */
