@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <pthread.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -103,15 +104,36 @@ void kept_daemon_load(const struct kept_file_options *options, const char *snaps
 	if (!file)
 		return;
 	if (kept_magic_read(file)) {
-		uint64_t records;
+		const uint64_t records = kept_file_load(options, file, loaded);
 
-		unlink(path);
-		records = kept_file_load(options, file, loaded);
 		log_info(cluster_log(options->cluster), "snapshot",
 			 "read the copies of its last stop",
 			 "partitions=%u records=%" PRIu64 " ms=%" PRIu64,
 			 partition_set_count(loaded), records,
 			 cluster_now(options->cluster) - begun_ms);
+	} else {
+		log_warning(cluster_log(options->cluster), "snapshot",
+			    "the file of its copies is damaged, or is another file: move it away",
+			    "path=\"%s\"", path);
 	}
 	fclose(file);
+}
+
+static void *close_file(void *file)
+{
+	fclose(file);
+	return NULL;
+}
+
+void kept_daemon_remove(const char *snapshot)
+{
+	char path[PATH_MAX];
+	FILE *file = open_beside(snapshot, false, path);
+	pthread_t thread;
+
+	if (file && kept_magic_read(file) && unlink(path) == 0 &&
+	    pthread_create(&thread, NULL, close_file, file) == 0)
+		pthread_detach(thread);
+	else if (file)
+		fclose(file);
 }

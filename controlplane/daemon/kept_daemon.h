@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Gives the file of snapshot/kept_file.h its place beside the snapshot, its time and its room.
  *
- * The file exists only from a stop to the next start, so it never takes the room of a save. Whatever
- * else has its name stays as it is.
+ * The file exists from a stop to the first save after the next start. So it outlives a kill during
+ * the catch-up, and never takes the room of a save. Whatever else has its name stays as it is.
  */
 #ifndef CONTROLPLANE_DAEMON_KEPT_DAEMON_H
 #define CONTROLPLANE_DAEMON_KEPT_DAEMON_H
@@ -13,8 +13,11 @@
 void kept_daemon_save(const struct kept_file_options *options, const char *snapshot,
 		      uint32_t time_ms);
 
-/* Loads the file if there is one, and removes it. */
+/* Loads the file if there is one. */
 void kept_daemon_load(const struct kept_file_options *options, const char *snapshot,
 		      struct partition_set *loaded);
+
+/* Removes the file if there is one. Another thread waits for the disk to free its blocks. */
+void kept_daemon_remove(const char *snapshot);
 
 #endif

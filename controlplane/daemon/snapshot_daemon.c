@@ -37,6 +37,8 @@ struct snapshot_daemon {
 	struct kept_file_options kept_options;
 	/* These partitions were loaded from FILE.kept. */
 	struct partition_set kept;
+	/* This is the FILE of the start, until FILE.kept is removed. A save may change the path. */
+	char kept_beside[PATH_MAX];
 	/* At this time the node had not been told to stop yet. */
 	uint64_t running_ms;
 	struct snapshot_restore *restore;
@@ -277,9 +279,17 @@ static void report_left_out(struct snapshot_daemon *daemon)
 		recovery_note_loss(daemon->cluster, p, LOSS_OTHER_CLUSTER, 0);
 }
 
+static void remove_kept(struct snapshot_daemon *daemon)
+{
+	if (daemon->kept_beside[0] != '\0')
+		kept_daemon_remove(daemon->kept_beside);
+	daemon->kept_beside[0] = '\0';
+}
+
 static void tick(void *context)
 {
 	struct snapshot_daemon *daemon = context;
+	struct snapshot_status status;
 
 	if (!daemon->scheduler)
 		return;
@@ -287,6 +297,9 @@ static void tick(void *context)
 		daemon->running_ms = now_of(daemon);
 	report_left_out(daemon);
 	snapshot_scheduler_tick(daemon->scheduler);
+	snapshot_scheduler_status(daemon->scheduler, &status);
+	if (status.activity == SNAPSHOT_SAVING || status.saves + status.failures > 0)
+		remove_kept(daemon);
 	tell_health(daemon);
 	if (daemon->timer && snapshot_scheduler_is_working(daemon->scheduler))
 		event_add(daemon->timer, &(struct timeval){ 0, SNAPSHOT_SCHEDULER_TICK_MS * 1000 });
@@ -373,7 +386,8 @@ int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *data
 					    .goes_on = goes_on_loading,
 					    .wait = wait_for_workers,
 					    .context = daemon };
-	kept_daemon_load(&daemon->kept_options, snapshot_file_path(daemon->file), &daemon->kept);
+	snprintf(daemon->kept_beside, PATH_MAX, "%s", snapshot_file_path(daemon->file));
+	kept_daemon_load(&daemon->kept_options, daemon->kept_beside, &daemon->kept);
 	if (daemon->found.exists)
 		cluster_daemon_start(cluster);
 	snprintf(error, error_size, "out of memory");
@@ -454,6 +468,7 @@ bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves)
 		return true;
 	control_loop_guard_stop(STALL_S_MAX);
 	snapshot_scheduler_stop(daemon->scheduler);
+	remove_kept(daemon);
 	is_ok = !saves || save_last(daemon);
 	daemon->kept_options.goes_on = goes_on_saving;
 	if (saves && !snapshot_daemon_is_failing(daemon))

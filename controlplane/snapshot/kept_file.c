@@ -174,6 +174,23 @@ static bool open_import(struct kept_load *load, const struct snapshot_section *h
 	return command.is_ok;
 }
 
+/* A save that runs out of time ends between two sections, which is no damage. */
+static bool read_section(const struct kept_file_options *options, FILE *file, uint64_t id,
+			 struct kept_section *section)
+{
+	const off_t at = ftello(file);
+
+	if (kept_section_read(file, id, section) &&
+	    section->head.partition < count_partitions(options))
+		return true;
+	if (ferror(file) || ftello(file) != at)
+		log_warning(cluster_log(options->cluster), "snapshot",
+			    "the file of its copies is damaged, cut or foreign, so it will be sent "
+			    "the rest again: check the disk if its last stop was clean",
+			    "offset=%lld", (long long)at);
+	return false;
+}
+
 static void load_sections(struct kept_load *load, FILE *file, uint64_t id)
 {
 	const struct kept_file_options *options = load->options;
@@ -184,8 +201,7 @@ static void load_sections(struct kept_load *load, FILE *file, uint64_t id)
 
 		if (!may_go_on(options, file) ||
 		    spare_room_is_short(options->dataplane, ROOM_FOR_COPY) ||
-		    !kept_section_read(file, id, &load->sections[i]) ||
-		    head->partition >= count_partitions(options))
+		    !read_section(options, file, id, &load->sections[i]))
 			return;
 		if (head->kind != SNAPSHOT_ITEMS) {
 			load->records_expected = head->count;

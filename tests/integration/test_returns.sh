@@ -147,6 +147,25 @@ return_with_all_items() {
 	check_sizes c
 }
 
+has_kept_items() {
+	[ "$(counter c migration_items_kept)" -gt 0 ]
+}
+
+# The rate makes the catch-up last for some seconds.
+test_a_kill_during_a_catch_up_costs_no_full_copy() {
+	production_form --set cluster.away_ms=5m --set migration.rate=100K
+	store_items 100000
+	node_stop c
+	store_items 50000
+	production_start c
+	wait_until 60 has_kept_items
+	node_kill c
+	production_start c
+	logged c 'read the copies of its last stop partitions=[1-9]' || fail "the file is gone"
+	! logged c 'file of its copies is damaged' || fail "the node warns of a sound file"
+	wait_until 60 has_kept_items
+}
+
 test_a_cut_file_is_used_and_a_foreign_one_stays() {
 	local file
 	production_form --set cluster.away_ms=5m
@@ -159,15 +178,19 @@ test_a_cut_file_is_used_and_a_foreign_one_stays() {
 	expect_equal "the file's mode" "$(stat -c %a "$file")" 600
 	truncate -s $(($(stat -c %s "$file") / 2)) "$file"
 	return_with_all_items
-	logged c 'read the copies of its last stop partitions=[1-9]' && [ ! -e "$file" ] || fail "the file was not used up"
+	logged c 'read the copies of its last stop partitions=[1-9]' || fail "the file was not used"
+	logged c 'file of its copies is damaged, cut' || fail "the node does not warn of the cut"
 	node_stop c
 	head -c 4096 /dev/zero >"$file"
 	return_with_all_items
+	ctl a snapshot save >"$WORK/output" 2>&1
+	await_saves 60 a b c
 	[ ! -e "$file" ] || fail "what a power cut leaves of the file stays in the way"
 	echo "the operator's" >"$file"
 	node_stop c
 	logged c 'cannot write its copies.*File exists' || fail "the node does not say what is in its way"
 	return_with_all_items
+	logged c 'is another file: move it away' || fail "the node does not warn of the foreign file"
 	expect_equal "the foreign file" "$(cat "$file")" "the operator's"
 }
 
