@@ -25,6 +25,8 @@ struct pipe_socket {
 	/* This is NULL until the ticket has come. */
 	struct pipe *pipe;
 	uint8_t ticket[PIPE_TICKET_SIZE];
+	/* The ticket has to come by this time. It is 0 until the first tick. */
+	uint64_t ticket_due_ms;
 	uint64_t counted_in;
 	uint64_t counted_out;
 };
@@ -240,11 +242,16 @@ struct pipe_host pipe_sockets_host(struct pipe_sockets *sockets)
 	return (struct pipe_host){ connect_pipe, wake_pipe, shorten_pipes, sockets };
 }
 
-void pipe_sockets_count(struct pipe_sockets *sockets)
+void pipe_sockets_tick(struct pipe_sockets *sockets, uint64_t now_ms)
 {
-	for (struct pipe_socket *socket = sockets->first; socket; socket = socket->next) {
+	for (struct pipe_socket *socket = sockets->first, *next; socket; socket = next) {
+		next = socket->next;
 		if (socket->pipe)
 			count_bytes(socket);
+		else if (socket->ticket_due_ms == 0)
+			socket->ticket_due_ms = now_ms + BUS_HANDSHAKE_MS;
+		else if (now_ms >= socket->ticket_due_ms)
+			destroy_socket(&socket->task);
 	}
 }
 

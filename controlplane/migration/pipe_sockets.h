@@ -36,7 +36,9 @@ void pipe_sockets_fini(struct pipe_sockets *sockets);
 
 /* Says that the node loses full-size frames. Pipes that this node has opened with those break. */
 void pipe_sockets_shorten(struct pipe_sockets *sockets, uint64_t node);
-/* Adds the bytes that pipes have carried since the last call to the counters of the bus. */
-void pipe_sockets_count(struct pipe_sockets *sockets);
+/* Adds the bytes that pipes have carried since the last call to the counters of the bus, and
+ * closes the channels that have brought no ticket within BUS_HANDSHAKE_MS.
+ */
+void pipe_sockets_tick(struct pipe_sockets *sockets, uint64_t now_ms);
 
 #endif

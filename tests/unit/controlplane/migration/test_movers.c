@@ -202,6 +202,21 @@ static void a_pipe_takes_none_of_the_last_files(void)
 	finish();
 }
 
+static void a_channel_without_a_ticket_is_closed(void)
+{
+	set_up();
+	run_into_slow_syncs();
+	open_to(&buses[0], &buses[1].address, "pipe");
+	CU_ASSERT(run_until(is_opened, &buses[0]));
+	pipe_sockets_tick(&sockets[1], 1);
+	pipe_sockets_tick(&sockets[1], BUS_HANDSHAKE_MS);
+	CU_ASSERT_EQUAL(sockets[1].count, SIDE_PARTITIONS + 1);
+	pipe_sockets_tick(&sockets[1], 1 + BUS_HANDSHAKE_MS);
+	CU_ASSERT_EQUAL(sockets[1].count, SIDE_PARTITIONS);
+	CU_ASSERT(run_until(is_closed, &buses[0]));
+	finish();
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -211,6 +226,7 @@ int main(void)
 		UNIT_TEST(without_a_file_descriptor_the_attempt_fails),
 		UNIT_TEST(a_node_ends_while_its_pipes_connect_or_copy),
 		UNIT_TEST(a_pipe_takes_none_of_the_last_files),
+		UNIT_TEST(a_channel_without_a_ticket_is_closed),
 		{ NULL, NULL },
 	};
 
