@@ -28,6 +28,21 @@ test_new_copies_at_10_mbit() { expect_each_byte_once 10mbit 60000; }
 test_new_copies_at_100_mbit() { expect_each_byte_once 100mbit 150000; }
 test_new_copies_at_1_gbit() { expect_each_byte_once 1gbit 180000; }
 
+# Prints the CPUs on which each of the node's movers may run.
+cpus_of_movers() {
+	awk '$1 == "Name:" { name = $2 } name == "mover" && $1 == "Cpus_allowed:" { print $2 }' "/proc/$(node_pid "$1")"/task/*/status
+}
+
+test_each_worker_has_a_mover_that_may_use_all_cpus() {
+	local all
+	all=$(awk '$1 == "Cpus_allowed:" { print $2 }' /proc/self/status)
+	PRODUCTION_OPTIONS+=(--set data.workers=2)
+	form_limited 100mbit 10000
+	node_kill c
+	wait_until 60 has_replaced_c
+	expect_equal "CPUs of the movers" "$(cpus_of_movers a | xargs)" "$all $all"
+}
+
 # expect_two_saves COMMAND...: no member saves more often because of the command.
 expect_two_saves() {
 	local node count

@@ -37,7 +37,9 @@ static void choose_workers(struct placement *placement, const struct host *host,
 	}
 }
 
-/* What the control thread may use of the CPUs that no worker has: the strictest rule that leaves it any counts. */
+/* These rules say what the control thread may use of the CPUs that no worker has. The strictest one
+ * that leaves it any counts.
+ */
 enum rule { NEAR_AND_SHARED, SHARED, FREE, ANY };
 
 static void choose_control(struct placement *placement, const struct host *host,
@@ -68,6 +70,9 @@ void placement_pin(struct placement *placement, const struct host *host, uint32_
 	for (uint32_t worker = 0; worker < worker_count; worker++)
 		is_taken[placement->workers[worker] % HOST_CPU_MAX] = true;
 	choose_control(placement, host, is_taken, NEAR_AND_SHARED);
+	/* Each worker may have a mover, for which a far CPU is better than a part of a near one. */
+	if (placement->control_count < worker_count)
+		choose_control(placement, host, is_taken, SHARED);
 }
 
 void placement_share(struct placement *placement, const struct host *host)

@@ -55,7 +55,7 @@ static void isolated_cpus_are_for_workers_alone(void)
 	host_mark_cpus(host.is_isolated, "2-4,12");
 	expect(&host, 2, &no_cores, "3-4 / 0-1,5-7");
 	expect(&host, 4, &no_cores, "2-4,12 / 0-1,5-7");
-	expect(&host, 5, &no_cores, "2-4,7,12 / 0-1,5-6");
+	expect(&host, 5, &no_cores, "2-4,7,12 / 0-1,5-6,8-11,13-15");
 	host_mark_cpus(host.is_isolated, "0-15");
 	expect(&host, 15, &no_cores, "0-7,9-15 / 8");
 }
@@ -97,8 +97,16 @@ static void each_core_gets_a_worker_before_any_gets_two(void)
 		host_note_siblings(&host, cpu, is_sibling);
 	}
 	expect(&host, 3, &no_cores, "3,5,7 / 0-2,4,6");
-	expect(&host, 6, &no_cores, "1,3,5,7,13,15 / 0,2,4,6");
-	expect(&host, 9, &no_cores, "1,3,5-7,9,11,13,15 / 0,2,4");
+	expect(&host, 6, &no_cores, "1,3,5,7,13,15 / 0,2,4,6,8-12,14");
+	expect(&host, 9, &no_cores, "1,3,5-7,9,11,13,15 / 0,2,4,8,10,12,14");
+}
+
+static void movers_get_far_cpus_if_the_near_ones_are_too_few(void)
+{
+	const struct host host = two_sockets(0);
+
+	expect(&host, 4, &no_cores, "4-7 / 0-3");
+	expect(&host, 7, &no_cores, "1-7 / 0,8-15");
 }
 
 int main(void)
@@ -110,6 +118,7 @@ int main(void)
 		UNIT_TEST(all_cpus_are_shared_when_workers_have_them_all),
 		UNIT_TEST(threads_that_share_keep_off_isolated_cpus),
 		UNIT_TEST(each_core_gets_a_worker_before_any_gets_two),
+		UNIT_TEST(movers_get_far_cpus_if_the_near_ones_are_too_few),
 		{ NULL, NULL },
 	};
 
