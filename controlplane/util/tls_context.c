@@ -12,6 +12,10 @@
 #include <sys/param.h>
 
 #include "controlplane/util/timed_read.h"
+#include "dataplane/wire/wire_node_address.h"
+
+/* X509_check_ip_asc() returns this for a name. */
+#define NO_IP_ADDRESS (-2)
 
 #define NO_CERTIFICATES                                                                            \
 	"expected whole certificates, each beginning with -----BEGIN CERTIFICATE-----"
@@ -241,9 +245,41 @@ int64_t tls_context_authority_expiry_s(const SSL_CTX *context)
 	return first_s;
 }
 
-bool tls_certificate_names(X509 *certificate, const char *host)
+/* OpenSSL would take a name that begins with a dot for all hosts of that domain. */
+static bool names_host(X509 *certificate, const char *host)
 {
-	return certificate &&
-	       (X509_check_ip_asc(certificate, host, 0) == 1 ||
-		(host[0] != '.' && X509_check_host(certificate, host, 0, 0, NULL) == 1));
+	const int of_address = X509_check_ip_asc(certificate, host, 0);
+
+	if (of_address != NO_IP_ADDRESS)
+		return of_address == 1;
+	return host[0] != '.' && X509_check_host(certificate, host, 0, 0, NULL) == 1;
+}
+
+/* OpenSSL keeps the list of hosts, but takes them all for names. So this replaces its verdict. */
+static int verify_hosts(int is_good, X509_STORE_CTX *store)
+{
+	X509_VERIFY_PARAM *expected = X509_STORE_CTX_get0_param(store);
+	bool is_named = false;
+	const char *host;
+
+	if (!is_good && X509_STORE_CTX_get_error(store) != X509_V_ERR_HOSTNAME_MISMATCH)
+		return false;
+	for (int i = 0; !is_named && (host = X509_VERIFY_PARAM_get0_host(expected, i)); i++)
+		is_named = names_host(X509_STORE_CTX_get0_cert(store), host);
+	X509_STORE_CTX_set_error(store, is_named ? X509_V_OK : X509_V_ERR_HOSTNAME_MISMATCH);
+	return is_named;
+}
+
+bool tls_expect_host(SSL *ssl, const char *host)
+{
+	struct node_address address;
+
+	SSL_set_verify(ssl, SSL_VERIFY_PEER, verify_hosts);
+	if (!host[0])
+		return true;
+	if (!X509_VERIFY_PARAM_get0_host(SSL_get0_param(ssl), 0) &&
+	    !node_address_parse_host(&address, host, host + strlen(host)) &&
+	    !SSL_set_tlsext_host_name(ssl, host))
+		return false;
+	return X509_VERIFY_PARAM_add1_host(SSL_get0_param(ssl), host, 0);
 }

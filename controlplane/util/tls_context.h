@@ -30,8 +30,11 @@ struct tls_files {
 int tls_context_create(SSL_CTX **context, const struct tls_files *files, uint32_t ms_max,
 		       char *error, size_t error_size);
 
-/* Returns whether the certificate, which may be NULL, is for this name or IP address. */
-bool tls_certificate_names(X509 *certificate, const char *host);
+/* Adds a name or an IP address, unless it is empty. The handshake fails with
+ * X509_V_ERR_HOSTNAME_MISMATCH if the server's certificate has none of them. If the first one is a
+ * name, the server is told it. Returns false if the host is too long, or without memory.
+ */
+bool tls_expect_host(SSL *ssl, const char *host);
 
 /* In Unix time. */
 struct tls_validity {

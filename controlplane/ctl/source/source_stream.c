@@ -80,10 +80,7 @@ static BIO *connect_to(const struct addrinfo *to, uint32_t timeout_ms)
 
 static bool shake_hands(struct source_stream *stream)
 {
-	const char *name = stream->name[0] ? stream->name : stream->host;
 	BIO *filter = BIO_new_ssl(stream->access->tls, 1);
-	struct node_address address;
-	X509 *certificate;
 	SSL *ssl = NULL;
 	bool is_done;
 
@@ -91,23 +88,20 @@ static bool shake_hands(struct source_stream *stream)
 		return source_stream_fail(stream, "out of memory");
 	stream->bio = BIO_push(filter, stream->bio);
 	BIO_get_ssl(filter, &ssl);
-	if (!node_address_parse_host(&address, name, name + strlen(name)))
-		SSL_set_tlsext_host_name(ssl, name);
+	if (!tls_expect_host(ssl, stream->name) || !tls_expect_host(ssl, stream->host) ||
+	    !tls_expect_host(ssl, stream->access->url.host))
+		return source_stream_fail(stream, "cannot prepare TLS");
 	errno = 0;
 	is_done = BIO_do_handshake(filter) == 1;
+	if (SSL_get_verify_result(ssl) == X509_V_ERR_HOSTNAME_MISMATCH)
+		return source_stream_fail(
+			stream,
+			"its certificate is for another host: give the URL a name that it has");
 	if (SSL_get_verify_result(ssl) != X509_V_OK)
 		return source_stream_fail(
 			stream, "its certificate is not trusted: %s; check --from-ca-file",
 			X509_verify_cert_error_string(SSL_get_verify_result(ssl)));
-	if (!is_done)
-		return fail_to_talk(stream);
-	certificate = SSL_get0_peer_certificate(ssl);
-	return tls_certificate_names(certificate, name) ||
-	       tls_certificate_names(certificate, stream->host) ||
-	       tls_certificate_names(certificate, stream->access->url.host) ||
-	       source_stream_fail(
-		       stream,
-		       "its certificate is for another host: give the URL a name that it has");
+	return is_done || fail_to_talk(stream);
 }
 
 static bool connect_to_host(struct source_stream *stream, const char *host)
