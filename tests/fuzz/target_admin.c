@@ -6,6 +6,7 @@
 
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/admin/cluster_routes.h"
+#include "controlplane/admin/migration_routes_parts.h"
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
@@ -79,6 +80,11 @@ static struct cluster *make_cluster(void)
 
 static struct admin_http *make_http(struct cluster *cluster)
 {
+	static const struct admin_route room_routes[] = {
+		{ ADMIN_POST, PATH_ROOM, routes_room_here },
+		{ ADMIN_GET, NULL, NULL },
+	};
+	static struct migration_routes room;
 	const struct admin_http_options options = { node_address_ipv4(0x7f000001, 0), "", &quiet,
 						    .value_size_max = 0 };
 	struct admin_http *http;
@@ -86,6 +92,8 @@ static struct admin_http *make_http(struct cluster *cluster)
 
 	FUZZ_CHECK(admin_http_create(&http, base, &options, error, sizeof(error)) == 0);
 	FUZZ_CHECK(admin_http_add_routes(http, cluster_routes, cluster) == 0);
+	room.cluster = cluster;
+	FUZZ_CHECK(admin_http_add_routes(http, room_routes, &room) == 0);
 	return http;
 }
 
