@@ -154,10 +154,13 @@ struct restore_room restore_room_find(struct cluster *cluster, const struct room
 {
 	struct placement_draft *draft = placement_begin_present_draft(cluster);
 	const uint64_t spare_bytes = draft ? add_needs(cluster, &draft->facts, needs) : 0;
+	/* As in find_limit(), replicas keep a quarter of the reserve closed. */
+	const int64_t least_bytes = draft && draft->facts.copies > 1 ? (int64_t)spare_bytes / 3 : 0;
 	struct restore_room answer = { 0 };
 
-	answer.lack.is_unknown = !draft || !have_all_announced(cluster, &draft->facts) ||
-				 plan_fit(&draft->plan, &draft->facts, spare_bytes) == -ENOMEM;
+	answer.lack.is_unknown =
+		!draft || !have_all_announced(cluster, &draft->facts) ||
+		plan_fit(&draft->plan, &draft->facts, spare_bytes, least_bytes) == -ENOMEM;
 	if (!answer.lack.is_unknown) {
 		judge_plan(cluster, draft, needs, &answer);
 		answer.is_tight = spare_bytes > 0 || answer.lack.node;

@@ -85,9 +85,11 @@ int plan_place(struct plan *plan, const struct plan_facts *facts);
 /* Moves and exchanges copies until each member has 'spare_bytes' of its capacity left, or until the
  * fullest one cannot be helped. It ignores shares of copies, and the rule on how full a target may
  * get, so it is for items that are yet to come. Members without a capacity take no part.
+ * If a member then has less than 'least_bytes' left, it searches further, whatever moves that takes.
  * It fails like plan_make().
  */
-int plan_fit(struct plan *plan, const struct plan_facts *facts, uint64_t spare_bytes);
+int plan_fit(struct plan *plan, const struct plan_facts *facts, uint64_t spare_bytes,
+	     int64_t least_bytes);
 
 /* PLAN_NOBODY: the node takes no part. */
 uint16_t plan_find_member(const struct plan_facts *facts, uint64_t id);

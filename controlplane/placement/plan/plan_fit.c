@@ -1,17 +1,23 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Packs partitions of known sizes into members that they nearly fill. In each step the fullest host
- * gives a copy away, or exchanges it for a smaller one. The search is greedy, so it can miss a
- * placement that fits.
+ * gives a copy away, or exchanges it for a smaller one. If no such step helps a host that is still
+ * too full, an arbitrary copy moves, and the steps go on from there.
+ *
+ * The problem is NP-hard, and the control thread has little time. So the search has a limit, at
+ * which it may have missed a placement that fits.
  */
 #include <errno.h>
 #include <sys/param.h>
 
 #include "controlplane/placement/plan/layout.h"
 #include "storage/item_class.h"
+#include "storage/prng.h"
 
 /* A plan ends after about so many looks at an exchange, and one step after a part of them. */
 #define LOOKS_MAX 2000000u
 #define STEP_LOOKS_MAX 10000u
+/* The next step would often just take a single arbitrary move back. */
+#define ARBITRARY_MOVES 3u
 /* A smaller gain would not free a slab. */
 #define GAIN_MIN ((int64_t)ITEM_SLAB_SIZE)
 
@@ -68,8 +74,8 @@ static uint32_t offer_copy(const struct layout *layout, struct layout_copy *give
 	return looks;
 }
 
-/* Returns the number of looks that it took, or 0 if no exchange helps the host. */
-static uint32_t relieve_host(const struct layout *layout, struct layout_host *host)
+/* Returns false if no exchange helps the host. It adds to '*all_looks'. */
+static bool relieve_host(const struct layout *layout, struct layout_host *host, uint32_t *all_looks)
 {
 	struct exchange best = { .left = bytes_left(host) + GAIN_MIN };
 	struct layout_copy *given;
@@ -81,12 +87,13 @@ static uint32_t relieve_host(const struct layout *layout, struct layout_host *ho
 				looks += offer_copy(layout, given, &best);
 		}
 	}
+	*all_looks += looks;
 	if (!best.given)
-		return 0;
+		return false;
 	layout_move(best.given, best.to);
 	if (best.taken)
 		layout_move(best.taken, host);
-	return looks;
+	return true;
 }
 
 /* Returns the fullest host that has less than 'spare_bytes' left, or NULL. */
@@ -104,24 +111,72 @@ static struct layout_host *find_fullest(const struct layout *layout, int64_t spa
 	return fullest;
 }
 
-int plan_fit(struct plan *plan, const struct plan_facts *facts, uint64_t spare_bytes)
+/* Takes steps as long as they help. It adds to '*looks'. */
+static void relieve_hosts(const struct layout *layout, int64_t spare_bytes, uint32_t *looks)
+{
+	struct layout_host *host;
+
+	while (*looks < LOOKS_MAX && (host = find_fullest(layout, spare_bytes)) &&
+	       relieve_host(layout, host, looks))
+		;
+}
+
+/* Moves the copy to the host that 'choice' stands for, if the rules allow that. */
+static void move_any_copy(const struct layout *layout, uint64_t choice)
+{
+	struct layout_partition *partition =
+		&layout->partitions[prng_digest(choice, 0) % layout->facts->partition_count];
+	struct layout_copy *copy = &partition->copies[prng_digest(choice, 1) % layout->copies];
+	struct layout_host *to = &layout->hosts[prng_digest(choice, 2) % layout->host_count];
+
+	if (copy->worker && copy->worker->host->member->capacity > 0 && may_take(to, copy))
+		layout_move(copy, to);
+}
+
+/* Returns whether each host has 'least_bytes' left in the end. */
+static bool search_further(const struct layout *layout, int64_t least_bytes, uint32_t *looks)
+{
+	while (*looks < LOOKS_MAX && layout->copies > 0 && find_fullest(layout, least_bytes)) {
+		for (uint32_t i = 0; i < ARBITRARY_MOVES; i++)
+			move_any_copy(layout, *looks += layout->host_count);
+		relieve_hosts(layout, least_bytes, looks);
+	}
+	return !find_fullest(layout, least_bytes);
+}
+
+static bool has_moves(const struct layout *layout)
+{
+	for (uint32_t i = 0; i < layout->host_count; i++) {
+		if (layout->hosts[i].arriving > 0)
+			return true;
+	}
+	return false;
+}
+
+/* Returns -ENOSPC if a host has less than 'least_bytes' left. That plan may have needless moves. */
+static int fit(struct plan *plan, const struct plan_facts *facts, int64_t spare_bytes,
+	       int64_t least_bytes)
 {
 	struct layout layout;
 	int result = layout_init(&layout, facts);
 	uint32_t looks = 0;
 
-	while (result == 0 && looks < LOOKS_MAX) {
-		struct layout_host *host = find_fullest(&layout, (int64_t)spare_bytes);
-		const uint32_t more = host ? relieve_host(&layout, host) : 0;
-
-		if (more == 0)
-			break;
-		looks += more;
+	if (result == 0) {
+		relieve_hosts(&layout, spare_bytes, &looks);
+		result = search_further(&layout, least_bytes, &looks) ? 0 : -ENOSPC;
 	}
-	if (looks > 0 && layout.copies > 1) {
+	if (result == 0 && has_moves(&layout) && layout.copies > 1) {
 		layout_set_shares(&layout, LAYOUT_OWNERS);
 		result = layout_level(&layout, LAYOUT_OWNERS) ? 0 : -ENOMEM;
 	}
 	layout_finish(&layout, plan);
 	return result;
+}
+
+int plan_fit(struct plan *plan, const struct plan_facts *facts, uint64_t spare_bytes,
+	     int64_t least_bytes)
+{
+	const int result = fit(plan, facts, (int64_t)spare_bytes, least_bytes);
+
+	return result == -ENOSPC ? fit(plan, facts, (int64_t)spare_bytes, INT64_MIN) : result;
 }

@@ -435,6 +435,18 @@ static void the_largest_clusters_are_levelled(void)
 	}
 }
 
+static void expect_to_fit(uint32_t members, uint32_t partitions)
+{
+	CU_ASSERT_EQUAL(plan_fit(&plan, &facts, 0, 0), 0);
+	for (uint32_t p = 0; p < partitions; p++)
+		facts.partitions[p].now = plan.holders[p];
+	sum_sizes();
+	for (uint32_t i = 0; i < members; i++)
+		CU_ASSERT(facts.members[i].used <= facts.members[i].capacity);
+	CU_ASSERT_EQUAL(plan_fit(&plan, &facts, 0, 0), 0);
+	CU_ASSERT_EQUAL(plan.copy_count + plan.owners.move_count, 0);
+}
+
 /* Fills members of 28 GiB to their last 48 MiB on average. The partitions differ by up to a half. */
 static void fit_full_store(uint32_t members, uint32_t partitions, uint32_t copies, uint64_t seed)
 {
@@ -449,14 +461,7 @@ static void fit_full_store(uint32_t members, uint32_t partitions, uint32_t copie
 	sum_sizes();
 	for (uint32_t i = 0; i < members; i++)
 		facts.members[i].capacity = total * copies / members + (48 << 20);
-	CU_ASSERT_EQUAL(plan_fit(&plan, &facts, 0), 0);
-	for (uint32_t p = 0; p < partitions; p++)
-		facts.partitions[p].now = plan.holders[p];
-	sum_sizes();
-	for (uint32_t i = 0; i < members; i++)
-		CU_ASSERT(facts.members[i].used <= facts.members[i].capacity);
-	CU_ASSERT_EQUAL(plan_fit(&plan, &facts, 0), 0);
-	CU_ASSERT_EQUAL(plan.copy_count + plan.owners.move_count, 0);
+	expect_to_fit(members, partitions);
 }
 
 static void a_full_store_of_large_nodes_fits_again(void)
@@ -468,6 +473,35 @@ static void a_full_store_of_large_nodes_fits_again(void)
 	}
 	fit_full_store(3, 4096, 2, 1);
 	fit_full_store(40, 4096, 2, 1);
+}
+
+/* Each member has 16 MiB more than it needs for the partitions that chance gave it before. */
+static void fit_as_before(uint32_t members, uint32_t partitions, uint32_t copies, uint64_t seed)
+{
+	begin(partitions, copies);
+	grow(members, 4);
+	for (uint32_t i = 0; i < members; i++)
+		facts.members[i].capacity = 16 << 20;
+	for (uint32_t p = 0; p < partitions; p++) {
+		const uint64_t first = prng_digest(seed, partitions + p) % members;
+
+		facts.partitions[p].size = prng_digest(seed, p) % (UINT64_C(4) << 30);
+		for (uint32_t i = 0; i < copies; i++)
+			facts.members[(first + i) % members].capacity += facts.partitions[p].size;
+	}
+	sum_sizes();
+	expect_to_fit(members, partitions);
+}
+
+static void partitions_fit_again_where_no_single_exchange_helps(void)
+{
+	for (uint64_t seed = 1; seed <= 50; seed++) {
+		fit_as_before(3, 8, 1, seed);
+		fit_as_before(3, 8, 2, seed);
+		fit_as_before(3, 16, 2, seed);
+		fit_as_before(5, 32, 3, seed);
+		fit_as_before(12, 64, 2, seed);
+	}
 }
 
 int main(void)
@@ -488,6 +522,7 @@ int main(void)
 		UNIT_TEST(plans_keep_the_rules_and_come_to_rest),
 		UNIT_TEST(the_largest_clusters_are_levelled),
 		UNIT_TEST(a_full_store_of_large_nodes_fits_again),
+		UNIT_TEST(partitions_fit_again_where_no_single_exchange_helps),
 		{ 0 },
 	};
 
