@@ -62,6 +62,13 @@ static bool doubts_series(const struct peer_path *path)
 	       !path->loses_series && path->loss < LOSS_LOW;
 }
 
+/* Such a path has no room for a series of frames, whose loss would not count anyway. */
+static bool seems_congested(const struct peer_path *path)
+{
+	return path->slowest_ms >= path->quick_ms + PEER_TRIAL_MS &&
+	       path->slow_count < LONGER_WAY_SERIES_TRIALS;
+}
+
 bool peer_path_is_doubted(const struct peer_path *path)
 {
 	return path->loss >= LOSS_DOUBTED || path->is_lossy || path->unanswered_count > 0 ||
@@ -77,9 +84,13 @@ uint32_t peer_path_plan(const struct peer_path *path, bool is_urgent, uint64_t n
 	if (path->shapes != 0 ||
 	    (!is_urgent && !peer_path_is_doubted(path) && now_ms < path->tried_ms + interval_ms))
 		return 0;
+	/* Long PINGs to a silent peer would show nothing, and only load the network. */
+	if (path->unanswered_count >= STREAK)
+		return BIT(PEER_SHAPE_TINY);
 	if (path->loses_full_frames || path->streaks[PEER_SHAPE_FULL] < -1)
 		shapes |= BIT(PEER_SHAPE_SHORT);
-	if (doubts_series(path) || now_ms >= path->series_tried_ms + interval_ms)
+	if (doubts_series(path) ||
+	    (now_ms >= path->series_tried_ms + interval_ms && !seems_congested(path)))
 		shapes |= BIT(PEER_SHAPE_SERIES);
 	return shapes;
 }

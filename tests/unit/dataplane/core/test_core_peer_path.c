@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Checks which PINGs a path gets. The simulation's test_sick.c checks the verdicts. */
+#include "dataplane/core/core_peer_path.h"
+
+#include "tests/unit/unit.h"
+
+#define SILENT 0u
+#define TINY (1u << PEER_SHAPE_TINY)
+#define FULL (1u << PEER_SHAPE_FULL)
+#define SERIES (1u << PEER_SHAPE_SERIES)
+
+/* Runs so many trials, a second apart. Returns the shapes of the last one. */
+static uint32_t try_path(struct peer_path *path, uint32_t count, uint32_t round_trip_ms)
+{
+	uint32_t shapes = 0;
+
+	for (uint32_t i = 0; i < count; i++) {
+		const uint64_t now_ms = path->tried_ms + 1000;
+
+		shapes = peer_path_plan(path, false, now_ms);
+		peer_path_begin(path, shapes, now_ms);
+		for (enum peer_shape shape = 0; shape < PEER_SHAPE_COUNT; shape++) {
+			if (round_trip_ms != SILENT && (shapes >> shape & 1))
+				peer_path_answered(path, peer_path_sequence(shape, now_ms),
+						   now_ms + round_trip_ms);
+		}
+		peer_path_conclude(path, now_ms + 999);
+	}
+	return shapes;
+}
+
+static void a_silent_peer_gets_tiny_pings_until_it_answers(void)
+{
+	struct peer_path path = { 0 };
+
+	CU_ASSERT_EQUAL(try_path(&path, 10, SILENT), TINY);
+	CU_ASSERT_EQUAL(try_path(&path, 2, 1), TINY | FULL | SERIES);
+}
+
+static void a_delayed_path_gets_no_series_until_it_proves_longer(void)
+{
+	struct peer_path path = { 0 };
+
+	CU_ASSERT_EQUAL(try_path(&path, 2, 1), TINY | FULL | SERIES);
+	CU_ASSERT_EQUAL(try_path(&path, 2, 100), TINY | FULL);
+	CU_ASSERT_EQUAL(try_path(&path, 32, 100), TINY | FULL | SERIES);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_silent_peer_gets_tiny_pings_until_it_answers),
+		UNIT_TEST(a_delayed_path_gets_no_series_until_it_proves_longer),
+		{ NULL, NULL },
+	};
+
+	return unit_run("core_peer_path", tests);
+}
