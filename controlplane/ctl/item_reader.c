@@ -16,6 +16,7 @@
 
 #define NAME_SIZE_MAX 4096u
 #define DIGITS "0123456789"
+#define NOT_ASCII UINT64_C(0x8080808080808080)
 /* March 1973. A time before that counts seconds, or is a time to live. */
 #define EXPIRES_AT_MS_MIN 1e11
 /* By so much the clock of the export may be ahead. */
@@ -459,6 +460,9 @@ static bool read_backup(struct item_reader *reader, const struct member *member,
 
 /* ---- objects ---- */
 
+/* These are the bits of the first two members. */
+#define KEY_AND_VALUE 3u
+
 static const struct member members[] = {
 	{ .name = "key", .read = read_bytes, .is_key = true },
 	{ .name = "value", .read = read_bytes },
@@ -642,6 +646,43 @@ static bool is_mark(const struct item_reader *reader, const struct item_line *it
 		reader->backup[ITEM_BACKUP_ITEMS] != ITEM_BACKUP_ABSENT);
 }
 
+/* Copies the plain ASCII that follows 'lead' up to a quotation mark, if 'text' has the room.
+ * Returns the place behind that mark, or NULL.
+ */
+static inline const uint8_t *copy_usual_text(const uint8_t *at, const uint8_t *end,
+					     const char *lead, struct json_scan_text *text)
+{
+	uint64_t all = 0;
+
+	if (!at || (size_t)(end - at) < strlen(lead) || memcmp(at, lead, strlen(lead)) != 0)
+		return NULL;
+	at += strlen(lead);
+	text->size = (size_t)(json_scan_end_of_run(at, end, &all) - at);
+	if (at + text->size == end || at[text->size] != '"' || all & NOT_ASCII ||
+	    text->size >= text->room)
+		return NULL;
+	memcpy(text->bytes, at, text->size);
+	return at + text->size + 1;
+}
+
+/* Takes the key, the value and the comma in one step, if they stand as an export writes texts. */
+static void take_usual_start(struct item_reader *reader, struct item_line *item, struct seen *seen)
+{
+	struct text_input *input = &reader->scan.input;
+	const uint8_t *at = copy_usual_text(input->at, input->end, "\"key\":\"", &reader->key);
+
+	at = copy_usual_text(at, input->end, ",\"value\":\"", &reader->value);
+	if (!at || at == input->end || (*at != ',' && *at != '}') ||
+	    reader->key.size > GODWIT_KEY_SIZE_MAX)
+		return;
+	input->at = at + (*at == ',');
+	item->key = reader->key.bytes;
+	item->key_size = reader->key.size;
+	item->value = reader->value.bytes;
+	item->value_size = reader->value.size;
+	seen->members = KEY_AND_VALUE;
+}
+
 /* The brace is next. */
 static bool read_object(struct item_reader *reader, struct item_line *item)
 {
@@ -656,6 +697,7 @@ static bool read_object(struct item_reader *reader, struct item_line *item)
 	for (size_t i = 0; i < ITEM_BACKUP_MEMBERS; i++)
 		reader->backup[i] = ITEM_BACKUP_ABSENT;
 	json_scan_take(scan);
+	take_usual_start(reader, item, &seen);
 	while (json_scan_peek(scan) != '}') {
 		uint64_t line;
 		int c;

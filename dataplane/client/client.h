@@ -84,6 +84,8 @@ struct godwit {
 	struct client_value *values; /* of the last blocking call */
 	size_t blocked;              /* operations the present blocking call waits for */
 	bool is_in_callback;
+	/* client_segment_allow_batches() sets this. */
+	bool has_long_batches;
 	bool saw_foreign_version;
 	bool is_refused; /* the last handshake that has ended was refused */
 	bool has_copies; /* a node has said so: a partition without an owner may soon have one */

@@ -51,6 +51,8 @@ struct client_request {
 	uint32_t reply_size_max;
 	uint32_t frames;             /* that it is charged for */
 	struct client_segments *cut; /* NULL unless it is long */
+	/* The request is one long write, and 'bytes' has only its header. */
+	bool is_long_write;
 	uint32_t charge; /* its part of the client's 'charged' */
 	uint32_t op_count;
 	uint32_t live_count;                  /* operations not yet resolved */

@@ -512,7 +512,8 @@ void client_session_fill(struct godwit *client, struct client_session *session, 
 
 	probe(client, session, carrier);
 	while (can_send(client, session, carrier)) {
-		if (only_full && session->queue_bytes < carrier->path.size_max &&
+		if (only_full &&
+		    session->queue_bytes < client_segment_batch_size(client, carrier) &&
 		    session->queue_count < WIRE_OP_COUNT_MAX)
 			return;
 		if (!client_request_build(client, session, carrier))
