@@ -31,10 +31,6 @@ begin_counting() {
 	WRITTEN=$(written_bytes) PLACES=$(places)
 }
 
-written_bytes() {
-	find "$WORK" -maxdepth 1 -name '[a-c].log*' -exec sed -n 's/.*snapshot: \(saved\|wrote\) .*bytes=\([0-9]*\).*/Sent \2/p' {} + | sum_sent
-}
-
 places() {
 	ctl a -o json partitions | python3 -c 'import json, sys; print([(it["owner"], it["backups"]) for it in json.load(sys.stdin)["partitions"]])'
 }
