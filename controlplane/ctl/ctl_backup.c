@@ -11,6 +11,7 @@
 #include "controlplane/ctl/ctl_export.h"
 #include "controlplane/ctl/json_path.h"
 #include "controlplane/ctl/output_file.h"
+#include "controlplane/ctl/pipe_spool.h"
 #include "controlplane/ctl/restore_sections.h"
 #include "controlplane/util/utc_text.h"
 
@@ -132,7 +133,9 @@ static enum ctl_exit open_input(struct ctl *ctl, int argc, char **argv, int *fd)
 	return CTL_OK;
 }
 
-/* CTL_NO: the input is not a complete backup. The items are added to 'room' unless it is NULL. */
+/* CTL_NO: the input is not a complete backup. The items are added to 'room' unless it is NULL.
+ * For a spooled pipe it also means that the spool is full, and the next pass names any damage.
+ */
 static enum ctl_exit verify(struct ctl *ctl, struct restore_sections *sections,
 			    struct backup *backup, struct room_check *room)
 {
@@ -155,6 +158,13 @@ static enum ctl_exit verify(struct ctl *ctl, struct restore_sections *sections,
 	progress_clear(&progress);
 	if (transfer_is_interrupted())
 		code = command_fail(ctl, CTL_ERROR, "interrupted by a signal");
+	else if (sections->spool && reader->scan.input.error == ENOSPC)
+		code = command_fail(
+			ctl, CTL_NO,
+			"warning: the room is not checked, because no disk has space for a copy of "
+			"the pipe; name a folder in TMPDIR, or use --prepare first");
+	else if (sections->spool && outcome == ITEM_READER_BAD)
+		code = CTL_NO;
 	else if (outcome == ITEM_READER_UNREADABLE)
 		code = command_fail(ctl, CTL_ERROR, "cannot read the backup: %s",
 				    strerror(reader->scan.input.error));
@@ -212,6 +222,8 @@ static enum ctl_exit run_pass(struct restore *restore, struct write_job *job, co
 {
 	enum ctl_exit code;
 
+	if (restore->sections.spool)
+		pipe_spool_rewind(restore->sections.spool, !job->room);
 	job->keeps_present = !restore->overwrites;
 	progress_init_logged(&job->progress, restore->ctl, verb, restore->item_count);
 	code = restore_sections_run(&restore->sections, restore->link.transfer, job);
@@ -265,20 +277,24 @@ static bool has_items(const struct restore *restore)
 /* Verifies the backup, and makes sure that it fits. It writes no item. */
 static enum ctl_exit prepare(struct restore *restore, enum room_verdict *verdict)
 {
-	const bool is_pipe = restore_sections_is_pipe(&restore->sections);
+	const bool is_read_once =
+		restore_sections_is_pipe(&restore->sections) && !restore->sections.spool;
 	struct backup whole = { 0 };
 	struct ctl *ctl = restore->ctl;
+	enum ctl_exit code;
 
-	if (!is_pipe) {
+	if (!is_read_once) {
 		room_check_init(&restore->room, restore->link.watch.cluster);
-		if (verify(ctl, &restore->sections, &whole, &restore->room) != CTL_OK)
-			return CTL_ERROR;
+		code = verify(ctl, &restore->sections, &whole, &restore->room);
+		/* Release 0.4.0 promises that a pipe is stored as far as it is good. */
+		if (code != CTL_OK)
+			return code == CTL_NO && restore->sections.spool ? CTL_OK : CTL_ERROR;
 		restore->item_count = whole.items;
 		*verdict = room_check_glance(&restore->room, ctl);
 		if (*verdict != ROOM_LACKS)
 			return CTL_OK;
 	}
-	if ((is_pipe || has_items(restore)) && measure_growth(restore) != CTL_OK)
+	if ((is_read_once || has_items(restore)) && measure_growth(restore) != CTL_OK)
 		return CTL_ERROR;
 	*verdict = room_check_judge(&restore->room, ctl, true);
 	return *verdict == ROOM_LACKS ? CTL_ERROR : CTL_OK;
@@ -297,15 +313,18 @@ static uint32_t count_sections(const struct restore *restore)
 	return restore->overwrites ? 1 : (workers + 1) / 2;
 }
 
-/* A pipe cannot be read twice, so it is either prepared or stored. */
 static enum ctl_exit restore_from(struct restore *restore, bool only_prepares)
 {
 	enum room_verdict verdict = ROOM_SUFFICES;
 	struct ctl *ctl = restore->ctl;
 
 	restore_sections_init(&restore->sections, restore->fd, count_sections(restore));
-	if ((!restore_sections_is_pipe(&restore->sections) || only_prepares) &&
-	    prepare(restore, &verdict) != CTL_OK)
+	if (restore_sections_is_pipe(&restore->sections) && !only_prepares) {
+		restore->sections.spool = pipe_spool_create(restore->fd);
+		if (!restore->sections.spool)
+			return command_fail(ctl, CTL_ERROR, "out of memory");
+	}
+	if (prepare(restore, &verdict) != CTL_OK)
 		return command_fail(ctl, CTL_ERROR, "nothing was restored");
 	if (verdict == ROOM_UNCHECKED)
 		command_fail(ctl, CTL_OK, "warning: " ROOM_TEXT_UNCHECKED);
@@ -331,6 +350,7 @@ static enum ctl_exit run_restore(struct ctl *ctl, int argc, char **argv)
 	code = cluster_link_open(&restore.link, ctl);
 	if (code == CTL_OK)
 		code = restore_from(&restore, only_prepares);
+	pipe_spool_destroy(restore.sections.spool);
 	close(restore.fd);
 	cluster_link_close(&restore.link);
 	return code;
@@ -355,8 +375,8 @@ const struct command commands_backup[] = {
 	  "A key that the cluster has stays as it is, unless --overwrite is given. Keys that were "
 	  "deleted since the backup return.\n"
 	  "First the file is verified, and the room is checked. Partitions move if they would not "
-	  "fit otherwise. --prepare does only that, and stores nothing. A pipe can be read only "
-	  "once, so give it to --prepare first.\n"
+	  "fit otherwise. --prepare does only that, and stores nothing. A pipe is copied to "
+	  "$TMPDIR or /var/tmp for that; without space there, give it to --prepare first.\n"
 	  "The exit code is 0 only if the restore is complete. After a failure, run it again.\n",
 	  run_restore, COMMAND_CHANGES },
 	{ 0 },

@@ -41,6 +41,7 @@ struct item_reader *restore_sections_read(const struct restore_sections *section
 
 	if (reader) {
 		reader->scan.input.offset = sections->starts[index].offset;
+		reader->scan.input.spool = sections->spool;
 		reader->scan.line = sections->starts[index].line;
 	}
 	return reader;

@@ -24,6 +24,8 @@ struct section_start {
 
 struct restore_sections {
 	int fd;
+	/* The owner may set this for a pipe. */
+	struct pipe_spool *spool;
 	/* A section ends with the item that brings it to this size. With 0 there is only one. */
 	off_t size;
 	uint32_t count;

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "controlplane/ctl/pipe_spool.h"
+
 /* In no text of UTF-8. */
 #define BAD_BYTE 0xffu
 
@@ -16,6 +18,7 @@ void text_input_init(struct text_input *input, int fd)
 	input->error = 0;
 	input->fd = fd;
 	input->offset = -1;
+	input->spool = NULL;
 	input->is_over = false;
 	input->encoding = TEXT_UNDECIDED;
 	input->raw_size = 0;
@@ -82,8 +85,12 @@ static void read_more(struct text_input *input)
 	ssize_t got;
 
 	do {
-		got = input->offset < 0 ? read(input->fd, to, room)
-					: pread(input->fd, to, room, input->offset);
+		if (input->spool)
+			got = pipe_spool_read(input->spool, to, room);
+		else if (input->offset < 0)
+			got = read(input->fd, to, room);
+		else
+			got = pread(input->fd, to, room, input->offset);
 	} while (got < 0 && errno == EAGAIN && poll(&ready, 1, -1) > 0);
 	input->error = got < 0 ? errno : 0;
 	input->is_over = got <= 0;

@@ -27,6 +27,8 @@ struct text_input {
 	int fd;
 	/* The next read is at this offset. It is negative at first, which means the descriptor's. */
 	off_t offset;
+	/* Unless this is NULL, 'fd' is a pipe that is read through it. */
+	struct pipe_spool *spool;
 	bool is_over;
 	enum text_encoding encoding;
 	size_t raw_size; /* read, and not ready yet */

@@ -92,8 +92,9 @@ test_a_full_target_is_an_error() {
 	single 2 --set storage.memory=16M
 	expect_outcome 5 'do not fit.*raise storage.memory.*nothing was restored' at 2 restore "$WORK/backup"
 	expect_outcome 5 'do not fit' at 2 restore --prepare <(cat "$WORK/backup")
+	expect_outcome 5 'do not fit.*nothing was restored' at 2 restore <(cat "$WORK/backup")
 	expect_equal "keys" "$(at 2 keys)" ""
-	expect_outcome 5 'names the full node.*restore has failed' at 2 restore <(cat "$WORK/backup")
+	TMPDIR=$WORK/none expect_outcome 5 'room is not checked.*names the full node.*restore has failed' at 2 restore <(cat "$WORK/backup")
 	single 3 --set storage.memory=16M --set storage.mode=cache
 	expect_outcome 5 'will evict.*has evicted.*restore has failed' at 3 restore "$WORK/backup"
 }
@@ -105,6 +106,7 @@ test_only_what_a_restore_adds_needs_room() {
 	expect_outcome 0 '12000 items stored' at 2 restore "$WORK/backup"
 	wait_until 10 has_announced_items 2
 	expect_outcome 0 '12000 kept' at 2 restore "$WORK/backup"
+	expect_outcome 0 '12000 kept' at 2 restore <(cat "$WORK/backup")
 	expect_outcome 0 '12000 items stored' at 2 restore --overwrite "$WORK/backup"
 	at 1 flush
 	numbered_items 12000 | sed s/kept:/other:/ | at 1 import 2>"$WORK/output"
@@ -112,6 +114,20 @@ test_only_what_a_restore_adds_needs_room() {
 	expect_outcome 5 'do not fit.*nothing was restored' at 2 restore "$WORK/backup"
 	at 2 flush
 	expect_outcome 0 '12000 items stored' at 2 restore "$WORK/backup"
+}
+
+test_the_copy_of_a_pipe_is_encrypted_and_may_lack_space() {
+	local copy
+	backed_up_single 1000
+	at 1 flush
+	(ulimit -f 500 && expect_outcome 0 'room is not checked.*1000 items stored' at 1 restore <(cat "$WORK/backup"))
+	ip netns exec "$(net_name a)" "$GODWITCTL" --server 127.0.0.1 --admin http://127.0.0.1:7780 restore <(held_pipe <"$WORK/backup") >"$WORK/held.log" 2>&1 &
+	HELD=$!
+	wait_until 20 test -e "$WORK/is-held"
+	copy=$(find "/proc/$HELD/fd" -lname '*/godwit-* (deleted)')
+	wait_until 10 test -s "$copy"
+	expect_equal "readable keys" "$(grep -ac kept: "$copy")" 0
+	expect_held_to_end 0 '1000 kept'
 }
 
 has_announced_items() {
@@ -177,6 +193,25 @@ test_sections_of_a_file_are_stored_together() {
 	head -c 1100000 /dev/zero | at 9 set "$(tail -n 2 "$WORK/backup" | grep -o 'kept:[0-9]*')" - >"$WORK/output"
 	at 9 backup "$WORK/backup" >"$WORK/output"
 	expect_outcome 5 "line $(grep -n value_base64 "$WORK/backup" | cut -d: -f1): .*value_size_max.*restore has failed" item a restore "$WORK/backup"
+}
+
+# A frame has room for one of these items.
+test_items_share_long_requests_and_outlast_lost_frames() {
+	local node requests
+	production_form
+	numbered_items 20000 | item a import 2>"$WORK/output"
+	item a backup "$WORK/backup" >"$WORK/output" 2>&1
+	requests=$(counter b requests)
+	expect_outcome 0 '20000 kept' item a restore "$WORK/backup"
+	expect_at_most "requests for a third of the items" $(($(counter b requests) - requests)) 4000
+	item a flush >"$WORK/output" 2>&1
+	for node in a b c; do
+		in_net $node nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }
+			add rule inet wall in ip saddr 10.77.0.254 meta l4proto udp numgen inc mod 100 == 99 drop'
+	done
+	expect_outcome 0 'is complete' in_net hub "$GODWITCTL" --server 10.77.0.1 --admin 10.77.0.1:7781 restore "$WORK/backup"
+	item a export >"$WORK/export" 2>"$WORK/output"
+	expect_numbered_items 20000 "$WORK/export"
 }
 
 count_gets() {
