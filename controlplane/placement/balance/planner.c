@@ -51,10 +51,28 @@ static uint32_t count_movable(const struct planner *planner)
 	return count;
 }
 
+/* A plan during a wait gives nobody its share, so the end of the wait counts as a change of the
+ * members. If a suspicion has ended it, that counts only once it is decided. Otherwise the plan
+ * would give a share to a member that has crashed.
+ */
+static void watch_wait(struct planner *planner)
+{
+	const uint64_t id = placement_awaited(planner->cluster);
+
+	for (uint32_t i = 0; i < membership_index_end(members_of(planner)); i++) {
+		const struct member *member = membership_living_at(members_of(planner), i);
+
+		if (id == 0 && member && !member_answers(planner->cluster, member))
+			return;
+	}
+	planner->is_waiting = id != 0 && !member_stays(membership_find(members_of(planner), id));
+}
+
 /* A dead member's partitions count once they have living owners. */
 static void watch(struct planner *planner, uint64_t now_ms)
 {
-	uint64_t index = cluster_raft(planner->cluster)->saved.base.index, instances = 0, members;
+	uint64_t index = cluster_raft(planner->cluster)->saved.base.index;
+	uint64_t instances = planner->is_waiting, members;
 
 	if (index != planner->table_index)
 		planner->calm_since_ms = now_ms;
@@ -475,6 +493,9 @@ static void watch_plan_by_load(struct planner *planner, uint64_t now_ms)
 
 void planner_run(struct planner *planner, uint64_t now_ms)
 {
+	/* A request ends a wait, and must not be answered as if that went on. */
+	placement_watch_absence(planner->cluster);
+	watch_wait(planner);
 	watch(planner, now_ms);
 	if (cluster_raft(planner->cluster)->role != RAFT_LEADER)
 		planner->tend_at_ms = now_ms + LEARN_MS;

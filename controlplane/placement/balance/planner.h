@@ -27,6 +27,8 @@ struct planner {
 	uint64_t map_stamp; /* and of the map when 'members' was computed */
 	uint64_t members;   /* see struct table_plan */
 	uint64_t members_since_ms;
+	/* A stopped member is awaited. */
+	bool is_waiting;
 	uint64_t table_index;
 	uint64_t calm_since_ms; /* the table has not changed since */
 
