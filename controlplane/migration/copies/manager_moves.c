@@ -4,6 +4,7 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/manager_state.h"
+#include "controlplane/recovery/contract.h"
 
 /* A target that has not asked for so long wants the partition no more, unless it is a migration
  * target that is getting it.
@@ -99,6 +100,19 @@ static bool may_give_to(const struct replica_manager *manager, const struct repl
 	return member_is_present(member);
 }
 
+/* Whether this node has to recover the partition. That waits for every announced move. */
+static bool holds_up_recovery(const struct replica_manager *manager, const struct replica *replica,
+			      uint64_t target)
+{
+	const struct cluster *cluster = manager->options.cluster;
+	const struct member *member = membership_find(manager->members, target);
+
+	return replica_is_mine(manager, replica) && replica_is(replica, MANAGER_IDLE) &&
+	       !partition_set_has(cluster_held(cluster), replica->partition) &&
+	       recovery_stage(cluster, replica->partition) != RECOVERY_TAKING && member &&
+	       node_is_importing(&member->node, replica->partition);
+}
+
 static void hear_want(struct replica_manager *manager, struct replica *replica, uint64_t from,
 		      uint64_t job)
 {
@@ -107,6 +121,8 @@ static void hear_want(struct replica_manager *manager, struct replica *replica, 
 	manager->counters.refused_owner += !replica_is_mine(manager, replica);
 	if (job == giving->refused_job) {
 		tell_status(manager, replica, from, job, MIGRATION_CANCELLED);
+	} else if (holds_up_recovery(manager, replica, from)) {
+		tell_status(manager, replica, from, job, MIGRATION_NOT_OWNER);
 	} else if (giving->target != 0 && giving->target != from) {
 		tell_status(manager, replica, from, job, MIGRATION_BUSY);
 	} else if (is_undecided(replica) && may_give_to(manager, replica, from)) {
