@@ -83,7 +83,9 @@ void recovery_offer_old_copy(struct cluster *cluster, uint32_t partition, uint64
 {
 	struct recovery_offers *offers = &recovery_of(cluster)->offers;
 
-	if (offers->old_versions[partition] == version)
+	/* The replica manager does not know an old copy from FILE.kept until it is given it. */
+	if (offers->old_versions[partition] == version ||
+	    (version == 0 && recovery_at(cluster, partition)->source == RECOVERY_LOADED_AT_START))
 		return;
 	offers->old_count += offers->old_versions[partition] == 0;
 	offers->old_count -= version == 0;
@@ -167,13 +169,20 @@ static bool replaces(const struct cluster *cluster, uint32_t partition, uint64_t
 	       version_epoch(owner_rank) >= cluster_table_epoch(cluster_owners(cluster), partition);
 }
 
+/* A row without writes is needed too, because it keeps the items of older files from coming back. */
 bool recovery_needs_snapshot(const struct cluster *cluster, uint32_t partition)
 {
-	return recovery_offers_items(cluster, partition) &&
+	return recovery_of(cluster)->offers.ranks[partition] != 0 &&
 	       !replaces(cluster, partition,
 			 gossip_offer_of(cluster_gossip(cluster), owner_of(cluster, partition),
 					 partition),
 			 recovery_of(cluster)->offers.ranks[partition]);
+}
+
+static bool keeps_items_for_owner(const struct cluster *cluster, uint32_t partition)
+{
+	return recovery_offers_items(cluster, partition) &&
+	       recovery_needs_snapshot(cluster, partition);
 }
 
 /* A node that is only stopped keeps the partitions in its file, and comes back. So it does not wait for a member that cannot save now. */
@@ -183,8 +192,7 @@ const struct member *recovery_find_unsaved(const struct cluster *cluster)
 		const struct member *owner =
 			membership_find(cluster_members(cluster), owner_of(cluster, p));
 
-		if (!has_trouble(owner, NODE_TROUBLE_OFFERS) ||
-		    !recovery_needs_snapshot(cluster, p))
+		if (!has_trouble(owner, NODE_TROUBLE_OFFERS) || !keeps_items_for_owner(cluster, p))
 			continue;
 		if (!cluster_self(cluster)->is_returning ||
 		    (member_is_present(owner) && !has_trouble(owner, NODE_TROUBLE_SNAPSHOT)))
@@ -410,11 +418,12 @@ static bool may_offer(const struct cluster *cluster)
 {
 	if (!cluster_config_of(cluster)->has_snapshots)
 		return false;
-	if (!cluster_is_leaving(cluster) || cluster_intent(cluster)->is_keeping)
+	if (!cluster_is_leaving(cluster) || cluster_intent(cluster)->is_keeping ||
+	    (cluster_self(cluster)->is_returning && recovery_of(cluster)->offers.old_count > 0))
 		return true;
 	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
 		if (owner_of(cluster, p) == cluster_self_id(cluster) ||
-		    recovery_needs_snapshot(cluster, p) || recovery_has_last_old_copy(cluster, p))
+		    keeps_items_for_owner(cluster, p) || recovery_has_last_old_copy(cluster, p))
 			return true;
 	}
 	return false;
@@ -477,7 +486,7 @@ static bool owes_save(const struct cluster *cluster, const struct member *member
 	if (!has_trouble(member, NODE_TROUBLE_OFFERS))
 		return false;
 	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
-		if (owner_of(cluster, p) == member->node.id && recovery_needs_snapshot(cluster, p))
+		if (owner_of(cluster, p) == member->node.id && keeps_items_for_owner(cluster, p))
 			return true;
 	}
 	return false;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "controlplane/membership/node_record.h"
 #include "dataplane/inspect/inspect_memory.h"
 #include "storage/prng.h"
 
@@ -37,6 +38,14 @@ static bool is_for_file(const struct kept_file_options *options, uint32_t partit
 	       !last_copy_is_here(options->copies, options->cluster, partition, true);
 }
 
+/* A kept copy still merges, and any other copy has a role. */
+static bool is_old_copy(const struct kept_file_options *options, uint32_t partition)
+{
+	return is_for_file(options, partition) &&
+	       manager_view(options->copies, partition).role == MANAGER_IDLE &&
+	       !partition_is_merging(dataplane_partition(options->dataplane, partition));
+}
+
 static uint64_t count_records(const struct kept_file_options *options)
 {
 	uint64_t count = 0;
@@ -50,8 +59,13 @@ static uint64_t count_records(const struct kept_file_options *options)
 
 bool kept_file_is_due(const struct kept_file_options *options)
 {
+	bool has_copies = count_records(options) > 0;
+
+	/* An old copy without items shows that they were deleted. */
+	for (uint32_t p = 0; p < count_partitions(options); p++)
+		has_copies = has_copies || is_old_copy(options, p);
 	return cluster_self(options->cluster)->is_returning &&
-	       cluster_backups_wanted(options->cluster) > 0 && count_records(options) > 0;
+	       cluster_backups_wanted(options->cluster) > 0 && has_copies;
 }
 
 /* Fills the section with the next items. The scan stays at the first one that does not fit. */
@@ -82,9 +96,37 @@ static void fill_section(struct kept_section *section, const struct partition *p
 		}
 	}
 	section->head.kind = SNAPSHOT_ITEMS;
-	section->head.partition = partition_number(partition);
 	section->head.count = writer.count;
 	section->head.size = (uint32_t)writer.size;
+}
+
+static bool write_partition(const struct kept_file_options *options, FILE *file,
+			    struct kept_section *section, uint32_t number)
+{
+	const struct partition *partition = dataplane_partition(options->dataplane, number);
+	struct kept_end end = { .generation = cluster_self(options->cluster)->generation,
+				.version = partition_version(partition),
+				.flush_at_ms = partition_flush_at_ms(partition) };
+	struct partition_scan scan;
+
+	section->head.partition = number;
+	section->head.flags = is_old_copy(options, number) ? KEPT_IS_OLD : 0;
+	partition_scan_open(partition, &scan);
+	while (!partition_scan_is_done(&scan)) {
+		if (!may_go_on(options, file))
+			return true;
+		fill_section(section, partition, &scan);
+		end.record_count += section->head.count;
+		if (section->head.count > 0 && !kept_section_write(file, section))
+			return false;
+	}
+	if (section->head.flags != KEPT_IS_OLD)
+		return true;
+	section->head.kind = SNAPSHOT_CHANGES;
+	section->head.count = 0;
+	section->head.size = sizeof(end);
+	memcpy(section->contents, &end, sizeof(end));
+	return kept_section_write(file, section);
 }
 
 static bool write_sections(const struct kept_file_options *options, FILE *file,
@@ -98,16 +140,8 @@ static bool write_sections(const struct kept_file_options *options, FILE *file,
 	if (fputs(KEPT_MAGIC, file) == EOF || !kept_section_write(file, section))
 		return false;
 	for (uint32_t p = 0; p < count_partitions(options); p++) {
-		const struct partition *partition = dataplane_partition(options->dataplane, p);
-		struct partition_scan scan = { 0 };
-
-		if (is_for_file(options, p))
-			partition_scan_open(partition, &scan);
-		while (!partition_scan_is_done(&scan) && may_go_on(options, file)) {
-			fill_section(section, partition, &scan);
-			if (section->head.count > 0 && !kept_section_write(file, section))
-				return false;
-		}
+		if (is_for_file(options, p) && !write_partition(options, file, section, p))
+			return false;
 	}
 	return fflush(file) == 0;
 }
@@ -128,6 +162,9 @@ struct kept_load {
 	struct partition_set *loaded;
 	uint64_t records_expected;
 	uint64_t records_applied;
+	/* These two are by partition. An end that was not read is all zero. */
+	uint64_t record_counts[PARTITION_COUNT_MAX];
+	struct kept_end ends[PARTITION_COUNT_MAX];
 	/* The worker was told how many records it will get. */
 	bool is_told[WORKER_COUNT_MAX];
 	struct kept_section sections[SECTIONS_AHEAD];
@@ -150,6 +187,7 @@ static bool await_command(struct kept_load *load, struct partition_command *comm
 		load->options->wait(load->options->context);
 	command->is_submitted = false;
 	load->records_applied += command->records_applied;
+	load->record_counts[command->partition] += command->records_applied;
 	return command->is_ok;
 }
 
@@ -200,10 +238,17 @@ static void load_sections(struct kept_load *load, FILE *file, uint64_t id)
 		const struct snapshot_section *head = &load->sections[i].head;
 
 		if (!may_go_on(options, file) ||
-		    spare_room_is_short(options->dataplane, ROOM_FOR_COPY) ||
 		    !read_section(options, file, id, &load->sections[i]))
 			return;
-		if (head->kind != SNAPSHOT_ITEMS) {
+		/* An old copy may be the last one, so it gets the room that it had before the stop. */
+		if (head->flags != KEPT_IS_OLD &&
+		    spare_room_is_short(options->dataplane, ROOM_FOR_COPY))
+			continue;
+		if (head->kind == SNAPSHOT_CHANGES) {
+			if (open_import(load, head))
+				memcpy(&load->ends[head->partition], load->sections[i].contents,
+				       sizeof(struct kept_end));
+		} else if (head->kind != SNAPSHOT_ITEMS) {
 			load->records_expected = head->count;
 		} else if (open_import(load, head)) {
 			load->commands[i] =
@@ -213,6 +258,62 @@ static void load_sections(struct kept_load *load, FILE *file, uint64_t id)
 							    .record_count = head->count };
 			submit_command(load, &load->commands[i]);
 		}
+	}
+}
+
+static void make_old_copy(struct kept_load *load, uint32_t partition)
+{
+	const struct kept_end *end = &load->ends[partition];
+	const struct record flush = record_of_flush(end->version, end->flush_at_ms);
+	struct partition_command command = { .kind = PARTITION_APPLY,
+					     .partition = partition,
+					     .records = &flush,
+					     .record_count = 1 };
+
+	if (end->flush_at_ms != 0)
+		submit_command(load, &command);
+	if (!await_command(load, &command))
+		return;
+	command = (struct partition_command){ .kind = PARTITION_DROP,
+					      .partition = partition,
+					      .version = end->version };
+	submit_command(load, &command);
+	await_command(load, &command);
+}
+
+/* Returns the generation of the instance that ended the snapshot at its stop, or else 0. */
+static uint64_t find_stopped_generation(const struct cluster_snapshot *snapshot)
+{
+	struct gossip_state state;
+	uint64_t generation = 0;
+	struct node node;
+
+	if (snapshot->cluster_id == 0 ||
+	    gossip_state_decode(&state, snapshot->latest, snapshot->latest_size) != 0)
+		return 0;
+	for (uint32_t i = 0; i < state.record_count; i++) {
+		if (node_record_decode(&node, state.records[i].bytes, state.records[i].size) == 0 &&
+		    node.id == state.sender && node.state != NODE_ACTIVE)
+			generation = node.generation;
+	}
+	gossip_state_release(&state);
+	return generation;
+}
+
+/* The snapshot must be that of the same stop. An operator who has put back an older one wants its
+ * items, and not these newer ones.
+ */
+static void make_old_copies(struct kept_load *load)
+{
+	const struct cluster_config *config = cluster_config_of(load->options->cluster);
+	const uint64_t generation = find_stopped_generation(config->snapshot);
+
+	if (cluster_is_cache(load->options->cluster))
+		return;
+	for (uint32_t p = 0; p < config->partition_count; p++) {
+		if (load->ends[p].version != 0 && load->ends[p].generation == generation &&
+		    load->ends[p].record_count == load->record_counts[p])
+			make_old_copy(load, p);
 	}
 }
 
@@ -232,6 +333,7 @@ uint64_t kept_file_load(const struct kept_file_options *options, FILE *file,
 	for (uint32_t i = 0; i < SECTIONS_AHEAD; i++)
 		await_command(load, &load->commands[i]);
 	count = load->records_applied;
+	make_old_copies(load);
 	free(load);
 	return count;
 }

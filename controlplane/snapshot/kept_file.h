@@ -3,6 +3,8 @@
  *
  * The file is only a hint, like the kept copies that come from it (copies/spare_copy.h). It may be
  * old, and may end anywhere. So it is never synced, and no fault of it fails a stop or a start.
+ *
+ * An old copy that is read to its end is an old copy again, and so a last resort.
  */
 #ifndef CONTROLPLANE_SNAPSHOT_KEPT_FILE_H
 #define CONTROLPLANE_SNAPSHOT_KEPT_FILE_H

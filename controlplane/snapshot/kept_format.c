@@ -37,6 +37,8 @@ bool kept_section_read(FILE *file, uint64_t id, struct kept_section *section)
 	    fread(section->contents, 1, head->size, file) != head->size ||
 	    !snapshot_section_is_whole(bytes, section->contents, head->size))
 		return false;
+	if (head->kind == SNAPSHOT_CHANGES)
+		return head->size == sizeof(struct kept_end);
 	return head->kind == SNAPSHOT_ITEMS ? read_records(section) : head->size == 0;
 }
 

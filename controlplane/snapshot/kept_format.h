@@ -3,7 +3,10 @@
  *
  * The file is KEPT_MAGIC, and then sections as in a snapshot, but without padding. The first one is
  * empty, and its count says how many records follow. Each other one has records of one partition,
- * as a full sync sends them. No release has to read the file of another one: a release that changes
+ * as a full sync sends them. The sections of an old copy have the flag KEPT_IS_OLD, and are followed
+ * by one of the kind SNAPSHOT_CHANGES with a struct kept_end.
+ *
+ * No release has to read the file of another one: a release that changes
  * the format raises KEPT_VERSION.
  */
 #ifndef CONTROLPLANE_SNAPSHOT_KEPT_FORMAT_H
@@ -17,11 +20,22 @@
 
 #define KEPT_MAGIC "gdwtkept"
 #define KEPT_MAGIC_SIZE (sizeof(KEPT_MAGIC) - 1)
-#define KEPT_VERSION 1u
+#define KEPT_VERSION 2u
+#define KEPT_IS_OLD 1u
 #define KEPT_CONTENTS_SIZE_MAX (64u << 10)
 #define KEPT_RECORD_COUNT_MAX 1024u
 
 static_assert(SYNC_RECORD_SIZE_MAX <= KEPT_CONTENTS_SIZE_MAX, "a section holds any record");
+
+/* This proves that an old copy was read whole. It is stored in the machine's byte order. */
+struct kept_end {
+	/* The instance of this generation wrote the file. */
+	uint64_t generation;
+	uint64_t record_count;
+	uint64_t version;
+	/* All items will be flushed at this time of the item clock, unless it is 0. */
+	uint64_t flush_at_ms;
+};
 
 struct kept_section {
 	struct snapshot_section head;

@@ -395,15 +395,20 @@ static bool stays_member(const struct cluster *cluster)
 	       (cluster_phase(cluster) != CLUSTER_LEFT || cluster_self(cluster)->is_returning);
 }
 
-/* A save may be far off, and none is made during a restore. */
-static bool must_note_members(const struct snapshot_scheduler *scheduler)
+static bool may_note_members(const struct snapshot_scheduler *scheduler)
 {
 	const struct gossip *gossip = cluster_gossip(scheduler->options.cluster);
 
-	return scheduler->member_changes != scheduler->member_changes_filed &&
-	       scheduler->watch.presence == SNAPSHOT_IS_INTACT && gossip_is_joined(gossip) &&
+	return scheduler->watch.presence == SNAPSHOT_IS_INTACT && gossip_is_joined(gossip) &&
 	       scheduler->cluster_filed == gossip_cluster_id(gossip) &&
-	       stays_member(scheduler->options.cluster) && !scheduler->is_stopped;
+	       stays_member(scheduler->options.cluster);
+}
+
+/* A save may be far off, and none is made during a restore. */
+static bool must_note_members(const struct snapshot_scheduler *scheduler)
+{
+	return scheduler->member_changes != scheduler->member_changes_filed &&
+	       may_note_members(scheduler) && !scheduler->is_stopped;
 }
 
 static int plan_members(struct snapshot_scheduler *scheduler)
@@ -553,8 +558,9 @@ static void succeed(struct snapshot_scheduler *scheduler, const struct snapshot_
 	if (!scheduler->is_rewriting)
 		schedule(scheduler);
 	log_info(scheduler->options.log, "snapshot", "saved",
-		 "items=%" PRIu64 " bytes=%" PRIu64 " ms=%" PRIu64, result->head.items,
-		 result->head.size, result->took_ms);
+		 "items=%" PRIu64 " bytes=%" PRIu64 " ms=%" PRIu64 " former_partitions=%u",
+		 result->head.items, result->head.size, result->took_ms,
+		 partition_set_count(&plan->previous) - result->dropped);
 	if (result->missed > 0)
 		log_warning(scheduler->options.log, "snapshot",
 			    "large values were left out, because parts of them were lost with "
@@ -836,10 +842,59 @@ bool snapshot_scheduler_is_working(const struct snapshot_scheduler *scheduler)
 	return scheduler->save || scheduler->note.job.is_running;
 }
 
+/* Whether the last save would only copy former partitions from the present file. */
+static bool has_only_former_items(const struct snapshot_scheduler *scheduler)
+{
+	const struct cluster *cluster = scheduler->options.cluster;
+	bool has_former = false;
+
+	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
+		if (scheduler->ledger.present[p].epoch_last != 0)
+			return false;
+		has_former |=
+			recovery_offers_items(cluster, p) && recovery_needs_snapshot(cluster, p);
+	}
+	return has_former;
+}
+
+static bool note_and_wait(struct snapshot_scheduler *scheduler)
+{
+	struct snapshot_note *note = &scheduler->note;
+
+	note->is_look = false;
+	note->file = scheduler->options.file;
+	note->head = scheduler->status.head;
+	if (snapshot_note_begin(note) != 0)
+		return false;
+	end_note(scheduler);
+	return note->error == 0 && note->presence == SNAPSHOT_IS_INTACT;
+}
+
+/* A node that has handed everything over only adds that to its file, with what it knows of the
+ * cluster. Returns false if it has to save.
+ */
+static bool close_file(struct snapshot_scheduler *scheduler)
+{
+	struct snapshot_note *note = &scheduler->note;
+
+	look_at_partitions(scheduler);
+	if (!may_note_members(scheduler) || note->job.is_running || scheduler->status.error != 0 ||
+	    has_orphans(scheduler) || is_misdated(scheduler) || !has_only_former_items(scheduler))
+		return false;
+	note->count = snapshot_ledger_changes(&scheduler->ledger, true, note->changes);
+	if ((note->count > 0 && !note_and_wait(scheduler)) || plan_members(scheduler) != 0 ||
+	    !note_and_wait(scheduler))
+		return false;
+	log_info(scheduler->options.log, "snapshot",
+		 "has handed all partitions over, and its file keeps them as they were last saved");
+	return true;
+}
+
 void snapshot_scheduler_order(struct snapshot_scheduler *scheduler)
 {
 	bool is_needless =
-		scheduler->is_stopped && spares_file(scheduler) && !has_writes(scheduler);
+		scheduler->is_stopped &&
+		(spares_file(scheduler) ? !has_writes(scheduler) : close_file(scheduler));
 
 	scheduler->is_ordered = may_save(scheduler) && !is_needless;
 }

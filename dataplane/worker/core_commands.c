@@ -145,6 +145,12 @@ static bool run(struct core *core, struct partition *partition, struct partition
 		replication_core_drop(core, command->partition);
 		if (command->slot_max > 0)
 			return drop(core, partition, command, work_max);
+		/* An import that has all items up to the given version becomes an old copy. */
+		if (command->version != 0) {
+			partition_note_version(partition, command->version);
+			partition_become_copy(partition);
+			break;
+		}
 		/* An old or kept copy only stops taking writes, and keeps all its slots. */
 		if (!command->keeps_items)
 			shard_restore_copy(core->shard, partition);

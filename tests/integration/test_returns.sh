@@ -80,6 +80,9 @@ test_a_rolling_restart_of_awaited_nodes() {
 	form_store --set cluster.away_ms=5m
 	restart_in_turn
 	expect_mib "rolling restart, MiB sent" "$(bus_bytes)" 30
+	# Each node has put off one save, which counts too.
+	ctl a snapshot save >"$WORK/output" 2>&1
+	await_saves 60 a b c
 	expect_mib "rolling restart, MiB written" $(($(written_bytes) - WRITTEN)) 900
 }
 

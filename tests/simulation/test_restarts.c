@@ -181,6 +181,7 @@ static void stop_and_be_awaited(struct sim *sim, uint32_t index)
 	run_ms(sim, REPAIR_MS);
 	expect_wait(sim);
 	CU_ASSERT(is_told(cluster_at(sim, any_running(sim)), "stopped", "is awaited"));
+	CU_ASSERT_FALSE(has_finding(cluster_at(sim, any_running(sim)), "no_failover"));
 }
 
 static void expect_repair(struct sim *sim, uint32_t ms)
@@ -256,6 +257,24 @@ RESTART_SCENE(a_wait_ends_with_a_removal, .copies = 2, .is_cache = true)
 	CU_ASSERT_EQUAL(sim_node_remove(node_at(sim, 0), sim->now_us, stopped.name, false, error),
 			0);
 	expect_repair(sim, REPAIR_MS);
+}
+
+static uint32_t count_owned(const struct sim *sim, uint32_t index)
+{
+	return partition_set_count(node_at(sim, index)->held);
+}
+
+RESTART_SCENE(the_shares_are_planned_again_after_a_wait, .copies = 2, .away_ms = AWAY_MS,
+	      .node_count = 3)
+{
+	for (uint32_t p = 0; p < PARTITIONS; p++) {
+		if (!serves(sim, 0, p))
+			move_to(sim, 0, p);
+	}
+	stop(sim, 1);
+	run_ms(sim, REPAIR_MS);
+	CU_ASSERT_EQUAL(count_owned(sim, 0), PARTITIONS);
+	RUN_UNTIL(sim, AWAY_MS + REPAIR_MS, count_owned(sim, 2) == PARTITIONS / 2);
 }
 
 /* The leader ends a plan by load in that way as soon as a member stops. */
@@ -499,6 +518,162 @@ RESTART_SCENE(kept_copies_give_way_to_a_recovery, .copies = 2, .away_ms = AWAY_M
 	CU_ASSERT(has_finding(cluster_at(sim, 0), "items_lost"));
 }
 
+/* ---- what the files are good for ---- */
+
+static uint64_t find_served_version(const struct sim *sim, uint32_t partition)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (node_at(sim, i) && serves(sim, i, partition))
+			return partition_version(
+				unit_dataplane_partition(&node_at(sim, i)->dataplane, partition));
+	}
+	return 0;
+}
+
+/* The nodes restart with the default interval, so no regular save falls into the scene. */
+static void save_rarely(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim->servers[i].disk->interval_ms = 300000;
+	stop_all(sim);
+	come_home(sim);
+	run_ms(sim, 3 * PLACEMENT_ARRIVAL_MS);
+	scene_of(sim)->has_strayed = false;
+	scene_of(sim)->copies_min = sim->options.copies;
+}
+
+/* Clients write after the last saves. Then node 1 stops, and node 0 crashes during the wait. */
+static void crash_during_wait(struct sim *sim, uint64_t versions[PARTITIONS])
+{
+	save_rarely(sim);
+	let_clients_rest(sim);
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		versions[p] = find_served_version(sim, p);
+	stop_and_be_awaited(sim, 1);
+	sim_crash_node(sim, 0);
+}
+
+/* Starts node 'first', and later the other one. Returns how many partitions have lost writes. */
+static uint32_t count_setbacks(struct sim *sim, uint32_t first, const uint64_t versions[PARTITIONS])
+{
+	uint32_t count = 0;
+
+	sim_restart_node(sim, first);
+	run_ms(sim, 8000);
+	start_all(sim);
+	CU_ASSERT(sim_run_for(sim, 60 * SECOND_US, sim_is_settled));
+	CU_ASSERT(has_finding(cluster_at(sim, 2), "items_lost"));
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		count += find_served_version(sim, p) < versions[p];
+	set_idle(sim, false);
+	return count;
+}
+
+#define THREE_THAT_WAIT .copies = 2, .away_ms = AWAY_MS, .node_count = 3
+
+RESTART_SCENE(the_copies_of_an_awaited_node_are_a_last_resort, THREE_THAT_WAIT)
+{
+	uint64_t versions[PARTITIONS];
+
+	crash_during_wait(sim, versions);
+	CU_ASSERT_EQUAL(count_setbacks(sim, 1, versions), 0);
+}
+
+RESTART_SCENE(a_crashed_owner_waits_for_the_copies_of_a_stopped_node, THREE_THAT_WAIT)
+{
+	uint64_t versions[PARTITIONS];
+
+	crash_during_wait(sim, versions);
+	CU_ASSERT_EQUAL(count_setbacks(sim, 0, versions), 0);
+}
+
+RESTART_SCENE(a_copy_that_lacks_items_is_no_last_resort, THREE_THAT_WAIT)
+{
+	struct sim_disk *disk = sim->servers[1].disk;
+	struct snapshot_section section;
+	uint64_t versions[PARTITIONS];
+	size_t end = KEPT_MAGIC_SIZE;
+
+	crash_during_wait(sim, versions);
+	for (size_t at = end, size; at < disk->kept_size; at += size) {
+		CU_ASSERT_FATAL(snapshot_section_read(&section, (uint8_t *)disk->kept_bytes + at));
+		size = SNAPSHOT_SECTION_HEAD_SIZE + section.size;
+		memmove(disk->kept_bytes + end, disk->kept_bytes + at, size);
+		end += section.kind == SNAPSHOT_ITEMS ? 0 : size;
+	}
+	disk->kept_size = end;
+	CU_ASSERT(count_setbacks(sim, 1, versions) > 0);
+}
+
+static void forget_stop(struct cluster_snapshot *snapshot)
+{
+	snapshot->latest = snapshot->state;
+	snapshot->latest_size = snapshot->state_size;
+}
+
+RESTART_SCENE(copies_do_not_override_a_snapshot_that_was_put_back, THREE_THAT_WAIT)
+{
+	uint64_t versions[PARTITIONS];
+
+	crash_during_wait(sim, versions);
+	sim->servers[1].disk->edit_kept = forget_stop;
+	CU_ASSERT(count_setbacks(sim, 1, versions) > 0);
+}
+
+RESTART_SCENE(an_awaited_node_does_not_write_its_snapshot_again, THREE_THAT_WAIT)
+{
+	const struct sim_disk *disk = sim->servers[1].disk;
+	uint64_t id;
+
+	save_rarely(sim);
+	id = disk->file.next_id;
+	stop_and_be_awaited(sim, 1);
+	CU_ASSERT_EQUAL(disk->file.next_id, id);
+	come_home(sim);
+}
+
+RESTART_SCENE(a_failover_to_a_restarted_node_leaves_no_dated_file, THREE_THAT_WAIT)
+{
+	save_rarely(sim);
+	for (uint32_t i = 0; i < sim->node_count; i += 2) {
+		stop(sim, i);
+		come_home(sim);
+	}
+	sim_crash_node(sim, 1);
+	run_ms(sim, 10000);
+	start_all(sim);
+	RUN_UNTIL(sim, 10000, snapshot_restore_is_done(node_at(sim, 1)->snapshots->restore));
+	CU_ASSERT_EQUAL(snapshot_restore_orphans(node_at(sim, 1)->snapshots->restore), 0);
+}
+
+/* Such a row outranks the items that older files have of the partition. */
+QUIET_SCENE(a_partition_without_writes_stays_filed_until_its_owner_saves, WITH_DISKS,
+	    .node_count = 3)
+{
+	save_at(sim, 0);
+	move_to(sim, 1, 0);
+	save_at(sim, 0);
+	CU_ASSERT(sim_disk_read_row(sim->servers[1].disk, 0).epoch == 0);
+	CU_ASSERT(sim_disk_read_row(sim->servers[0].disk, 0).epoch != 0);
+}
+
+static bool knows_instance(const struct sim *sim, uint32_t index, uint32_t other)
+{
+	return membership_find(cluster_members(cluster_at(sim, index)), sim_node_id(other))
+		       ->node.generation == record_at(sim, other)->generation;
+}
+
+QUIET_SCENE(a_move_does_not_hold_up_a_recovery, WITH_DISKS, .node_count = 3)
+{
+	move_to(sim, 1, 0);
+	save_at(sim, 1);
+	sim_crash_node(sim, 1);
+	sim_restart_node(sim, 1);
+	RUN_UNTIL(sim, 5000, knows_instance(sim, 2, 1));
+	CU_ASSERT(sim_order(sim, 2, 0));
+	RUN_UNTIL(sim, 7000, serves(sim, 1, 0));
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -510,6 +685,7 @@ int main(void)
 		UNIT_TEST(a_node_that_leaves_is_not_awaited),
 		UNIT_TEST(a_wait_ends_with_its_time),
 		UNIT_TEST(a_wait_ends_with_a_removal),
+		UNIT_TEST(the_shares_are_planned_again_after_a_wait),
 		UNIT_TEST(a_plan_that_is_given_up_leaves_the_homes),
 		UNIT_TEST(a_wait_ends_with_a_rebalance),
 		UNIT_TEST(a_wait_ends_with_a_second_stop),
@@ -525,6 +701,14 @@ int main(void)
 		UNIT_TEST(the_file_of_another_cluster_is_left_out),
 		UNIT_TEST(kept_copies_give_way_when_room_is_short),
 		UNIT_TEST(kept_copies_give_way_to_a_recovery),
+		UNIT_TEST(the_copies_of_an_awaited_node_are_a_last_resort),
+		UNIT_TEST(a_crashed_owner_waits_for_the_copies_of_a_stopped_node),
+		UNIT_TEST(a_copy_that_lacks_items_is_no_last_resort),
+		UNIT_TEST(copies_do_not_override_a_snapshot_that_was_put_back),
+		UNIT_TEST(an_awaited_node_does_not_write_its_snapshot_again),
+		UNIT_TEST(a_failover_to_a_restarted_node_leaves_no_dated_file),
+		UNIT_TEST(a_partition_without_writes_stays_filed_until_its_owner_saves),
+		UNIT_TEST(a_move_does_not_hold_up_a_recovery),
 		{ NULL, NULL },
 	};
 

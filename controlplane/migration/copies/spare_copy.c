@@ -152,6 +152,12 @@ void spare_adopt(struct replica_manager *manager, struct replica *replica)
 {
 	assert(replica_is(replica, MANAGER_IDLE));
 	manager->unable_ms = world_now_ms(manager->options.world);
+	/* A load makes a copy only of a partition that it has read whole. */
+	if (partition_is_copy(partition_of(manager, replica))) {
+		assert(!partition_is_merging(partition_of(manager, replica)));
+		replica->spare = (struct spare_copy){ .kind = SPARE_OLD };
+		return;
+	}
 	backup_drop(manager, replica);
 	keep_items(replica, SPARE_KEPT);
 }
