@@ -47,7 +47,7 @@ expect_use() {
 	expect_equal "CPUs of workers" "$(pinned_cpus | wc -l)" "$2"
 	expect_equal "the last of them" "$(pinned_cpus | tail -n 1)" $(($1 - 1))
 	steered_load "$BUILD/godwit-bench" --port af_packet:wire --workers "$3"
-	expect_at_most "32 partitions for each worker" $((32 * $2)) "$(sed -n 's/.*"partitions": \([0-9]*\).*/\1/p' "$WORK/result")"
+	expect_equal "the most partitions that a single node chooses" "$(sed -n 's/.*"partitions": \([0-9]*\).*/\1/p' "$WORK/result")" 1024
 	steered_load "$BUILD/godwit-bench" --port af_packet:wire --workers 3 --cpus $(($1 - 3))-$(($1 - 1)),0-$(($1 - 4))
 	node_stop a
 	expect_match "doctor" "$("$MACHINE" "$TOP/scripts/godwit-setup" doctor)" "CPUs +$1"
