@@ -73,7 +73,4 @@ bool cluster_config_has_slots(const struct cluster_config *config);
 int cluster_config_read_keys(struct bus_keys *keys, const char *path, uint32_t ms_max,
 			     bool *is_open_to_all, char *error, size_t error_size);
 
-/* When the life of that generation began: unix milliseconds by its own clock. */
-uint64_t cluster_config_started_ms(uint64_t generation);
-
 #endif

@@ -62,7 +62,7 @@ void recovery_renew_offers(struct cluster *cluster);
 
 /* ---- keeping a partition until its owner has saved it ---- */
 
-/* Whether this node's file has items of the partition that no other node is known to have saved as its owner. */
+/* Whether this node's file has the partition, and its owner is not known to have saved it. */
 bool recovery_needs_snapshot(const struct cluster *cluster, uint32_t partition);
 
 /* Returns a member that must save a partition before this node may leave with its disk, or NULL. */
