@@ -167,6 +167,15 @@ def direct(_: Relay) -> None:
         assert client.cas("k", b"new", client.set("k", b"old", ttl=100), keep_ttl=True) and 50 < (client.ttl("k") or 0) < 150
 
 
+def last_parts(_: Relay) -> None:
+    """With a short key, a last part can fit a frame although it is longer than the value of one item."""
+    with godwit.Client(NODE[0], timeout=20) as client:
+        for size in range(1200, 1500):
+            value = os.urandom(8164 + size)
+            client.set("k", value)
+            assert client.get("k") == value, size
+
+
 def expiry(relay: Relay) -> None:
     for size in (3, 4096, 32768):
         with relay.client() as client:

@@ -22,7 +22,7 @@ node_on_sockets() {
 
 test_no_call_waits_for_a_reply_that_it_does_not_need() {
 	node_on_sockets
-	calls a 127.0.0.1 eager descriptor guess direct expiry
+	calls a 127.0.0.1 eager descriptor guess direct last_parts expiry
 }
 
 test_an_imported_date_holds_while_its_write_waits() {
