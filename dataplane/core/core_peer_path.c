@@ -62,10 +62,13 @@ static bool doubts_series(const struct peer_path *path)
 	       !path->loses_series && path->loss < LOSS_LOW;
 }
 
-/* Such a path has no room for a series of frames, whose loss would not count anyway. */
+/* Such a path has no room for a series of frames, whose loss would not count anyway. One quick
+ * trial ends that, or late answers now and then would hide a fault or a repair for ever.
+ */
 static bool seems_congested(const struct peer_path *path)
 {
 	return path->slowest_ms >= path->quick_ms + PEER_TRIAL_MS &&
+	       (path->slow_count > 0 || path->streaks[PEER_SHAPE_FULL] < 0) &&
 	       path->slow_count < LONGER_WAY_SERIES_TRIALS;
 }
 

@@ -46,11 +46,24 @@ static void a_delayed_path_gets_no_series_until_it_proves_longer(void)
 	CU_ASSERT_EQUAL(try_path(&path, 32, 100), TINY | FULL | SERIES);
 }
 
+/* A throttled container answers like this. */
+static void late_answers_now_and_then_hide_no_repair(void)
+{
+	struct peer_path path = { .loses_series = true };
+
+	for (uint32_t i = 0; i < 8; i++) {
+		CU_ASSERT_EQUAL(try_path(&path, 2, 1), TINY | FULL | SERIES);
+		try_path(&path, 1, 100);
+	}
+	CU_ASSERT_EQUAL(peer_path_shape(&path), PEER_SHAPE_SERIES);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_silent_peer_gets_tiny_pings_until_it_answers),
 		UNIT_TEST(a_delayed_path_gets_no_series_until_it_proves_longer),
+		UNIT_TEST(late_answers_now_and_then_hide_no_repair),
 		{ NULL, NULL },
 	};
 
