@@ -44,14 +44,21 @@ static uint64_t measure_space(int file)
 	return MIN(disk.f_bavail * (uint64_t)disk.f_bsize / 2, limit.rlim_cur);
 }
 
-/* Some file systems of containers lack O_TMPFILE. Returns -1 after a failure. */
-static int open_nameless(void)
+/* The folder /tmp may be in memory. */
+const char *pipe_spool_folder(void)
 {
 	const char *folder = getenv("TMPDIR");
+
+	return folder && folder[0] ? folder : "/var/tmp";
+}
+
+/* Some file systems of containers lack O_TMPFILE. */
+int pipe_spool_open_file(void)
+{
 	char path[PATH_MAX];
 	int file;
 
-	snprintf(path, sizeof(path), "%s/godwit-XXXXXX", folder && folder[0] ? folder : "/var/tmp");
+	snprintf(path, sizeof(path), "%s/godwit-XXXXXX", pipe_spool_folder());
 	file = mkostemp(path, O_CLOEXEC);
 	if (file >= 0)
 		unlink(path);
@@ -65,7 +72,7 @@ struct pipe_spool *pipe_spool_create(int pipe)
 	if (!spool)
 		return NULL;
 	spool->pipe = pipe;
-	spool->file = open_nameless();
+	spool->file = pipe_spool_open_file();
 	spool->file_size_max = measure_space(spool->file);
 	crypto_stream_chacha20_keygen(spool->key);
 	return spool;

@@ -16,6 +16,10 @@
 
 struct pipe_spool;
 
+const char *pipe_spool_folder(void);
+/* Opens a new file without a name in that folder. Returns -1 and sets errno after a failure. */
+int pipe_spool_open_file(void);
+
 /* Borrows the pipe. Returns NULL without memory. */
 struct pipe_spool *pipe_spool_create(int pipe);
 /* It accepts NULL. */

@@ -3,13 +3,11 @@
 #include "controlplane/ctl/snapshot_spool.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "controlplane/ctl/pipe_spool.h"
 #include "storage/snapshot_format.h"
 
 #define PIECE_SIZE 65536u
@@ -63,19 +61,13 @@ static bool copy(FILE *from, int to)
 
 static enum ctl_exit copy_to_file(struct snapshot_spool *spool, struct ctl *ctl, FILE *from)
 {
-	const char *folder = getenv("TMPDIR");
-	char path[PATH_MAX];
-
-	if (!folder || !folder[0])
-		folder = "/var/tmp"; /* /tmp may be in memory */
-	snprintf(path, sizeof(path), "%s/godwitctl-XXXXXX", folder);
-	spool->fd = mkostemp(path, O_CLOEXEC);
-	if (spool->fd < 0 || unlink(path) != 0 || !copy(from, spool->fd))
+	spool->fd = pipe_spool_open_file();
+	if (spool->fd < 0 || !copy(from, spool->fd))
 		return command_fail(
 			ctl, CTL_ERROR,
 			"cannot copy the snapshot from the pipe to %s: %s; set TMPDIR to "
 			"a folder with room for it",
-			folder, strerror(errno));
+			pipe_spool_folder(), strerror(errno));
 	if (ferror(from))
 		return command_fail(ctl, CTL_ERROR, "cannot read the pipe: %s", strerror(errno));
 	snprintf(spool->fd_path, sizeof(spool->fd_path), "/proc/self/fd/%d", spool->fd);
