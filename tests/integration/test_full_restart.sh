@@ -70,6 +70,19 @@ test_a_full_store_gets_all_its_copies_back() {
 	restart_in_every_way
 }
 
+# The rate makes the catch-up last for some seconds.
+test_a_full_store_keeps_its_old_copies_through_a_restart() {
+	local node
+	form --set storage.memory=32M --set cluster.away_ms=5m --set migration.rate=64K
+	fill_up 60000 1000
+	for node in a b c; do
+		node_stop "$node"
+		! logged "$node" 'drops an old copy' || fail "the stop of $node has cost a last resort"
+		return_whole "$node"
+		! logged "$node" 'drops an old copy' || fail "the return of $node has cost a last resort"
+	done
+}
+
 # The limit is the least that the node accepts, so the index takes its memory from the items.
 test_a_store_at_the_limit_of_its_process_gets_all_its_copies_back() {
 	local limit

@@ -39,7 +39,7 @@ static void play(struct sim_options options, void (*scene)(struct sim *sim))
 	options.seed = 1;
 	options.node_count = options.node_count ?: 3;
 	options.partition_count = 16;
-	options.worker_count = 1;
+	options.worker_count = options.worker_count ?: 1;
 	options.faults |= SIM_FAULT_SICK;
 	options.is_every_fault = options.has_trials = options.is_auto = true;
 	options.script = &(struct sim_script){ .context = &scene, .run = begin_scene };
@@ -562,12 +562,12 @@ SCENE(a_node_that_evicts_shelves_while_it_has_room, .copies = 2, .layout = &pair
 	CU_ASSERT(count_shelved(sim, other) < shelved);
 }
 
-SCENE(old_copies_give_way_to_writes, .copies = 2, .layout = &pair, .is_filling = true)
+/* Gives only one partition its replica back. Returns the node with the old copies. */
+static uint32_t return_one_copy(struct sim *sim)
 {
 	const uint32_t alone = break_link(sim);
 	struct replica_manager *owner = sim->servers[alone].node->migrator->manager;
 
-	/* Only one partition gets its replica back. */
 	owner->options.sending_max = 1;
 	sim_mend(sim);
 	for (uint32_t ms = 0; ms < 60000 && owner->sending_count == 0; ms++)
@@ -575,8 +575,47 @@ SCENE(old_copies_give_way_to_writes, .copies = 2, .layout = &pair, .is_filling =
 	owner->options.sending_max = 0;
 	sim_run_for(sim, 3 * SECOND_US, NULL);
 	CU_ASSERT(sim->servers[1 - alone].node->migrator->manager->spare.bytes > 0);
-	CU_ASSERT_EQUAL(squeeze_old_copies(sim, 1 - alone), 0);
-	owner->options.sending_max = 1;
+	return 1 - alone;
+}
+
+SCENE(old_copies_give_way_to_writes, .copies = 2, .layout = &pair, .is_filling = true)
+{
+	const uint32_t other = return_one_copy(sim);
+
+	/* The other catch-ups may still come. */
+	CU_ASSERT(squeeze_old_copies(sim, other) > 0);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(squeeze_old_copies(sim, other), 0);
+	sim->servers[1 - other].node->migrator->manager->options.sending_max = 1;
+}
+
+SCENE(one_full_worker_makes_room_short, .copies = 2, .layout = &pair, .worker_count = 2)
+{
+	struct unit_dataplane *data = &sim->servers[0].node->dataplane;
+	struct slot_space *slots = &data->node.cores[1]->shard->slots;
+	const uint32_t chunk_max = slots->chunk_max;
+
+	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT_FALSE(spare_room_is_short(&data->dataplane, ROOM_FOR_WRITES));
+	slots->chunk_max = 0;
+	CU_ASSERT(spare_room_is_short(&data->dataplane, ROOM_FOR_WRITES));
+	slots->chunk_max = chunk_max;
+}
+
+/* The owner does not hear of the lack, so the copy is not dismissed. */
+SCENE(one_lack_of_memory_costs_one_shelf, .copies = 2, .layout = &pair)
+{
+	const uint32_t other = 1 - begin_new_copies(sim), shelved = count_shelved(sim, other);
+	const struct sim_node *node = sim->servers[other].node;
+	const struct replica *replica = node->migrator->manager->replica;
+	uint32_t p = sim->partition_count - 1;
+
+	while (p > 0 &&
+	       (replica[p].spare_bytes == 0 || !replica_is(&replica[p], MANAGER_FOLLOWING)))
+		p--;
+	replication_apply_note_starved(node->dataplane.node.cores[0]->replication->apply, p);
+	sim_run_for(sim, 500 * MS, NULL);
+	CU_ASSERT_EQUAL(count_shelved(sim, other), shelved - 1);
 }
 
 SCENE(a_full_node_without_writes_keeps_its_old_copies, .copies = 2, .layout = &pair,
@@ -663,20 +702,23 @@ static uint64_t find_misfit(const struct room *room, enum room_use use)
 }
 
 /* Offers a new copy for an old one, and returns its partition. Beside the old copies, the new one
- * lacks that share of their bytes.
+ * lacks that share of their bytes. With a share of 0 its items are empty.
  */
-static const struct replica *invite(struct sim *sim, uint32_t percent)
+static const struct replica *invite(struct sim *sim, uint32_t percent, uint64_t items)
 {
 	const uint32_t other = 1 - break_link(sim);
 	struct replica_manager *manager = sim->servers[other].node->migrator->manager;
 	struct replica *replica = manager->replica;
 	struct room room;
+	uint64_t bytes;
 
 	dataplane_room(manager->options.dataplane, DATAPLANE_ANY_PARTITION, &room);
 	while (replica < manager->replica + sim->partition_count - 1 &&
 	       replica->spare.kind != SPARE_OLD)
 		replica++;
 	CU_ASSERT(replica->spare.kind == SPARE_OLD);
+	bytes = find_misfit(&room, refill_covers(manager, replica->partition) ? ROOM_FOR_REFILL
+									      : ROOM_FOR_COPY);
 	backup_hear(
 		manager, replica, sim_node_id(1 - other),
 		&(struct copy_note){
@@ -685,26 +727,38 @@ static const struct replica *invite(struct sim *sim, uint32_t percent)
 			.copy = 1,
 			.kind_of_copy = COPY_BACKUP,
 			.epoch = cluster_entry(cluster_at(sim, other), replica->partition)->epoch,
-			.items = 1,
-			.bytes = find_misfit(&room, refill_covers(manager, replica->partition)
-							    ? ROOM_FOR_REFILL
-							    : ROOM_FOR_COPY) +
-				 manager->spare.bytes * percent / 100 });
+			.items = items,
+			.bytes = percent > 0 ? bytes + manager->spare.bytes * percent / 100 : 0 });
 	sim_run_for(sim, SECOND_US, NULL);
 	return replica;
 }
 
 SCENE(an_old_copy_goes_if_only_one_copy_fits, .copies = 2, .layout = &pair, .is_filling = true)
 {
-	const struct replica *replica = invite(sim, 1);
+	const struct replica *replica = invite(sim, 1, 1);
 
 	CU_ASSERT(replica->spare.kind == SPARE_NONE);
 }
 
 SCENE(an_old_copy_stays_if_the_new_one_cannot_fit, .copies = 2, .layout = &pair, .is_filling = true)
 {
-	const struct replica *replica = invite(sim, 110);
+	const struct replica *replica = invite(sim, 110, 1);
 
+	CU_ASSERT_EQUAL(replica->taking.obstacle, MIGRATION_OUT_OF_MEMORY);
+	CU_ASSERT(replica->spare.kind == SPARE_OLD);
+}
+
+SCENE(an_old_copy_stays_if_the_index_cannot_take_the_new_one, .copies = 2, .layout = &pair,
+      .is_filling = true)
+{
+	const struct replica *replica;
+
+	for (uint32_t i = 0; i < 2; i++) {
+		struct shard *shard = sim->servers[i].node->dataplane.node.cores[0]->shard;
+
+		shard->slots.chunk_max = 3 * shard->owned_count;
+	}
+	replica = invite(sim, 0, (uint64_t)2 * sim->partition_count * SLOT_CHUNK_SLOTS);
 	CU_ASSERT_EQUAL(replica->taking.obstacle, MIGRATION_OUT_OF_MEMORY);
 	CU_ASSERT(replica->spare.kind == SPARE_OLD);
 }
@@ -806,6 +860,9 @@ int main(void)
 		UNIT_TEST(a_stop_saves_the_last_old_copy),
 		UNIT_TEST(a_node_that_evicts_shelves_while_it_has_room),
 		UNIT_TEST(old_copies_give_way_to_writes),
+		UNIT_TEST(one_full_worker_makes_room_short),
+		UNIT_TEST(one_lack_of_memory_costs_one_shelf),
+		UNIT_TEST(an_old_copy_stays_if_the_index_cannot_take_the_new_one),
 		UNIT_TEST(a_full_node_without_writes_keeps_its_old_copies),
 		UNIT_TEST(a_last_copy_does_not_give_way),
 		UNIT_TEST(old_copies_give_way_to_eviction),

@@ -199,10 +199,20 @@ static bool fits_now(const struct replica_manager *manager, const struct replica
 /* Whether the offered copy may fit when spare copies have given way. */
 static bool may_come_to_fit(const struct replica_manager *manager, const struct replica *replica)
 {
-	const struct room_need freed = { manager->spare.bytes, UINT64_MAX };
+	const uint32_t worker_count = dataplane_worker_count(manager->options.dataplane);
+	const uint32_t count = cluster_owners(manager->options.cluster)->partition_count;
+	struct room_need freed = { .bytes = manager->spare.bytes };
 
-	return manager->now_ms < manager->spare.freed_ms ||
-	       (freed.bytes > 0 && fits_offer(manager, replica, find_use(manager, replica), freed));
+	if (manager->now_ms < manager->spare.freed_ms)
+		return true;
+	if (freed.bytes == 0)
+		return false;
+	for (uint32_t p = replica->partition % worker_count;
+	     p < count && freed.entries < replica->held.offer.items; p += worker_count) {
+		if (manager->replica[p].spare_bytes > 0)
+			freed.entries += spare_room_of(manager, &manager->replica[p]).entries;
+	}
+	return fits_offer(manager, replica, find_use(manager, replica), freed);
 }
 
 static enum copy_reason judge_invitation(struct replica_manager *manager, struct replica *replica)

@@ -120,6 +120,8 @@ struct replica {
 	struct spare_copy spare;
 	/* The replica manager's sum has these bytes of that copy. */
 	uint64_t spare_bytes;
+	/* Room was last made for the copy with this number, after it had run out of memory. */
+	uint64_t starved_copy;
 	struct sync_progress progress;
 	struct giving_side giving;
 	struct taking_side taking;
@@ -189,6 +191,10 @@ struct replica_manager {
 	uint64_t repair_at_ms; /* No missing copy is begun before. */
 	struct refill refill;
 	struct spare_room spare;
+	/* The room for writes is judged again at this time. */
+	uint64_t room_at_ms;
+	/* An old copy last arose, began to catch up, or was in no write's way at this time. */
+	uint64_t old_copies_ms;
 	/* This node last had copies without being able at this time. */
 	uint64_t unable_ms;
 	/* The last invitation that this node has taken. */

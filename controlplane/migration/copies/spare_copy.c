@@ -142,10 +142,12 @@ void spare_retire(struct replica_manager *manager, struct replica *replica)
 		replica->spare.failures++;
 	else
 		replica->spare = (struct spare_copy){ 0 };
-	if (is_whole && needs_last_resort(manager, replica))
+	if (is_whole && needs_last_resort(manager, replica)) {
 		keep_items(replica, SPARE_OLD);
-	else if (is_worth_keeping(manager, replica))
+		manager->old_copies_ms = manager->now_ms;
+	} else if (is_worth_keeping(manager, replica)) {
 		keep_items(replica, SPARE_KEPT);
+	}
 }
 
 void spare_adopt(struct replica_manager *manager, struct replica *replica)
@@ -156,6 +158,7 @@ void spare_adopt(struct replica_manager *manager, struct replica *replica)
 	if (partition_is_copy(partition_of(manager, replica))) {
 		assert(!partition_is_merging(partition_of(manager, replica)));
 		replica->spare = (struct spare_copy){ .kind = SPARE_OLD };
+		manager->old_copies_ms = manager->unable_ms;
 		return;
 	}
 	backup_drop(manager, replica);
@@ -224,8 +227,11 @@ bool spare_make_way(struct replica_manager *manager, struct replica *replica, en
 		return true;
 	spare->version = find_newest(manager, replica);
 	spare->room = spare_room_of(manager, replica);
-	if (way == SYNC_BY_CATCH_UP) {
-		spare->kind = spare->kind == SPARE_OLD ? SPARE_COMPARED : SPARE_NONE;
+	if (way == SYNC_BY_CATCH_UP && spare->kind == SPARE_OLD) {
+		spare->kind = SPARE_COMPARED;
+		manager->old_copies_ms = manager->now_ms;
+	} else if (way == SYNC_BY_CATCH_UP) {
+		spare->kind = SPARE_NONE;
 	} else if (spare->kind == SPARE_OLD) {
 		spare->kind = SPARE_SHELVED;
 		move_items(manager, replica, PARTITION_SHELVE);
@@ -283,6 +289,14 @@ static bool is_changed(const struct replica_manager *manager, const struct repli
 		       replica->spare.room.entries;
 }
 
+/* The owner may take long to dismiss the copy, and the room may be back by then. */
+static void make_room_once(struct replica_manager *manager, struct replica *replica)
+{
+	if (replica->starved_copy != replica->held.number)
+		spare_room_make(manager, replica, true);
+	replica->starved_copy = replica->held.number;
+}
+
 bool spare_watch_new_copy(struct replica_manager *manager, struct replica *replica)
 {
 	struct spare_copy *spare = &replica->spare;
@@ -295,7 +309,7 @@ bool spare_watch_new_copy(struct replica_manager *manager, struct replica *repli
 	else if (spare->kind > SPARE_OLD && is_new_copy_stranded(manager, replica))
 		spare_retire(manager, replica);
 	else if (replica_is(replica, MANAGER_FOLLOWING) && has_lacked_memory(manager, replica))
-		spare_room_make(manager, replica, true);
+		make_room_once(manager, replica);
 	return replica->has_command;
 }
 

@@ -12,6 +12,10 @@
 #define EVICTION_SHARE 16u
 /* Spare copies give up this share of the memory at a time, however small the partitions are. */
 #define DROPPED_SHARE 64u
+/* A look at a full node reads all partitions, so it is not repeated in each run. */
+#define LOOK_MS 10u
+/* A cut, a stop or a catch-up counts as over when no old copy has come or gone for this long. */
+#define SETTLING_MS 10000u
 
 struct room_need spare_room_of(const struct replica_manager *manager, const struct replica *replica)
 {
@@ -54,6 +58,9 @@ bool spare_room_is_short(const struct dataplane *dataplane, enum room_use use)
 	const struct room_need nothing = { 0 };
 	struct room room;
 
+	/* The node's sums do not show that the index of one worker is full. */
+	if (dataplane_find_limit(dataplane) != ROOM_NO_LIMIT)
+		return true;
 	dataplane_room(dataplane, DATAPLANE_ANY_PARTITION, &room);
 	if (room.evicts
 		    ? room.free_bytes <= room.loose_bytes ||
@@ -129,6 +136,22 @@ static bool takes_writes(const struct replica_manager *manager)
 	return has_copy && manager->is_able;
 }
 
+/* A full store is no fuller with an old copy than with the replica that it was and will be. So its
+ * writes get that room only if the state lasts. A node that evicts would lose items meanwhile.
+ */
+static bool do_old_copies_hinder_writes(struct replica_manager *manager)
+{
+	struct room room;
+
+	if (!takes_writes(manager)) {
+		manager->old_copies_ms = manager->now_ms;
+		return false;
+	}
+	dataplane_room(manager->options.dataplane, DATAPLANE_ANY_PARTITION, &room);
+	return (room.evicts || manager->now_ms >= manager->old_copies_ms + SETTLING_MS) &&
+	       spare_room_is_short(manager->options.dataplane, ROOM_FOR_WRITES);
+}
+
 void spare_room_watch(struct replica_manager *manager)
 {
 	const struct dataplane *dataplane = manager->options.dataplane;
@@ -138,8 +161,7 @@ void spare_room_watch(struct replica_manager *manager)
 	if (dataplane_sweeps_shelves(dataplane))
 		manager->spare.freed_ms = manager->now_ms + FREEING_MS;
 	if (manager->spare.bytes > 0 && !is_drained &&
+	    manager_is_due(manager, &manager->room_at_ms, LOOK_MS) &&
 	    spare_room_is_short(dataplane, ROOM_FOR_COPY))
-		spare_room_make(manager, NULL,
-				spare_room_is_short(dataplane, ROOM_FOR_WRITES) &&
-					takes_writes(manager));
+		spare_room_make(manager, NULL, do_old_copies_hinder_writes(manager));
 }

@@ -315,6 +315,11 @@ bool dataplane_copy_lacked_memory(const struct dataplane *dataplane __rte_unused
 	return false;
 }
 
+enum room_limit dataplane_find_limit(const struct dataplane *dataplane __rte_unused)
+{
+	return ROOM_NO_LIMIT;
+}
+
 bool dataplane_sweeps_shelves(const struct dataplane *dataplane __rte_unused)
 {
 	return false;
