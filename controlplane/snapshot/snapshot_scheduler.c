@@ -658,14 +658,13 @@ static bool has_missed_writes(const struct snapshot_scheduler *scheduler,
 static void confirm_save(struct snapshot_scheduler *scheduler)
 {
 	struct snapshot_plan *plan = snapshot_save_plan(scheduler->save);
+	const struct cluster *cluster = scheduler->options.cluster;
 
 	scheduler->is_confirmed = true;
 	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
 		/* A node that still waits cannot know what the new owners have saved. */
-		if (scheduler->is_rewriting
-			    ? recovery_offers_items(scheduler->options.cluster, p)
-			    : stays_member(scheduler->options.cluster) &&
-				      recovery_needs_snapshot(scheduler->options.cluster, p))
+		if ((scheduler->is_rewriting && recovery_offers_items(cluster, p)) ||
+		    (stays_member(cluster) && recovery_needs_snapshot(cluster, p)))
 			partition_set_add(&plan->previous, p);
 	}
 	snapshot_ledger_confirm(&scheduler->ledger, plan);

@@ -657,6 +657,23 @@ QUIET_SCENE(a_partition_without_writes_stays_filed_until_its_owner_saves, WITH_D
 	CU_ASSERT(sim_disk_read_row(sim->servers[0].disk, 0).epoch != 0);
 }
 
+QUIET_SCENE(a_partition_without_writes_stays_in_a_file_that_is_rewritten, WITH_DISKS,
+	    .node_count = 3)
+{
+	struct sim_disk *disk = sim->servers[0].disk;
+
+	save_at(sim, 0);
+	move_to(sim, 1, 0);
+	save_at(sim, 0);
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim_crash_node(sim, i);
+	sim_restart_node(sim, 0);
+	disk->file.presence = SNAPSHOT_IS_TOUCHED;
+	RUN_UNTIL(sim, 10000, disk->file.presence == SNAPSHOT_IS_INTACT);
+	CU_ASSERT(sim_disk_read_row(disk, 0).epoch != 0);
+	start_all(sim);
+}
+
 static bool knows_instance(const struct sim *sim, uint32_t index, uint32_t other)
 {
 	return membership_find(cluster_members(cluster_at(sim, index)), sim_node_id(other))
@@ -708,6 +725,7 @@ int main(void)
 		UNIT_TEST(an_awaited_node_does_not_write_its_snapshot_again),
 		UNIT_TEST(a_failover_to_a_restarted_node_leaves_no_dated_file),
 		UNIT_TEST(a_partition_without_writes_stays_filed_until_its_owner_saves),
+		UNIT_TEST(a_partition_without_writes_stays_in_a_file_that_is_rewritten),
 		UNIT_TEST(a_move_does_not_hold_up_a_recovery),
 		{ NULL, NULL },
 	};
