@@ -14,7 +14,7 @@ enum damage { NO_DAMAGE, CUT, FLIPPED, FOREIGN, DAMAGE_COUNT };
 static struct kept_section written, found;
 static uint8_t bytes[KEPT_MAGIC_SIZE + SNAPSHOT_SECTION_HEAD_SIZE + KEPT_CONTENTS_SIZE_MAX + 1];
 
-static size_t write_file(struct fuzz_reader *reader, uint64_t id)
+static size_t write_file(struct fuzz_reader *reader, uint64_t id, uint32_t kind)
 {
 	const uint32_t count = (uint32_t)fuzz_number(reader, 2);
 	FILE *file = fmemopen(bytes, sizeof(bytes), "w");
@@ -22,7 +22,7 @@ static size_t write_file(struct fuzz_reader *reader, uint64_t id)
 	const uint8_t *contents = fuzz_bytes(reader, KEPT_CONTENTS_SIZE_MAX, &size);
 
 	written.head = (struct snapshot_section){
-		.kind = SNAPSHOT_ITEMS, .size = (uint32_t)size, .count = count, .file = id
+		.kind = kind, .size = (uint32_t)size, .count = count, .file = id
 	};
 	if (size > 0)
 		memcpy(written.contents, contents, size);
@@ -48,9 +48,10 @@ static void check_records(void)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct fuzz_reader reader = fuzz_reader(data, size);
-	const uint32_t damage = fuzz_u8(&reader) % DAMAGE_COUNT;
+	const uint32_t choice = fuzz_u8(&reader), damage = choice % DAMAGE_COUNT;
+	const uint32_t kind = SNAPSHOT_ITEMS + choice / DAMAGE_COUNT % SNAPSHOT_CHANGES;
 	const size_t at = fuzz_number(&reader, 2);
-	const size_t file_size = write_file(&reader, FILE_ID + (damage == FOREIGN));
+	const size_t file_size = write_file(&reader, FILE_ID + (damage == FOREIGN), kind);
 	FILE *file = fmemopen(bytes, damage == CUT ? 1 + at % (file_size - 1) : file_size, "r");
 	bool is_read;
 
@@ -60,7 +61,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	is_read = kept_magic_read(file) && kept_section_read(file, FILE_ID, &found);
 	fclose(file);
 	FUZZ_CHECK(!is_read || damage == NO_DAMAGE);
-	if (is_read)
+	if (is_read && kind == SNAPSHOT_ITEMS)
 		check_records();
+	else if (is_read)
+		FUZZ_CHECK(found.head.size ==
+			   (kind == SNAPSHOT_CHANGES ? sizeof(struct kept_end) : 0));
 	return 0;
 }

@@ -146,6 +146,29 @@ return_with_all_items() {
 	check_sizes c
 }
 
+has_items() {
+	[ "$(item b count 2>/dev/null)" = "$1" ]
+}
+
+# The snapshots have only items that were deleted since, and know nothing of the flush that is due.
+test_a_crash_during_a_wait_keeps_what_was_done_before_the_stop() {
+	production_form --set cluster.away_ms=5m
+	store_items 5000
+	ctl a snapshot save >"$WORK/output" 2>&1
+	await_saves 60 a b c
+	item a flush >"$WORK/output"
+	store_items 1000
+	store_sizes a
+	item a flush $((40 * TIME_FACTOR))s >"$WORK/output"
+	node_stop c
+	node_kill a
+	production_start a c
+	wait_until 30 has_items $((1000 + ${#VALUE_SIZES[@]}))
+	check_sizes b
+	expect_match "the check" "$(ctl b cluster check 2>&1 || true)" 'may have lost items'
+	wait_until 40 has_items 0
+}
+
 has_kept_items() {
 	[ "$(counter c migration_items_kept)" -gt 0 ]
 }
