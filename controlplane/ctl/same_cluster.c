@@ -57,7 +57,9 @@ static bool are_of_two_clusters(const struct ctl *ctl)
 	if (admin_get(&quiet, "/v1/nodes", &nodes) == CTL_OK &&
 	    json_array_size(json_object_get(nodes, "nodes")) > 0 &&
 	    data_client_open(&quiet, false, &client) == CTL_OK) {
-		are_two = key_listing_check_client(&quiet, client, nodes) != CTL_OK;
+		/* An empty map proves nothing. */
+		are_two = godwit_node(client, 0, &(struct godwit_node){ 0 }) == GODWIT_OK &&
+			  key_listing_check_client(&quiet, client, nodes) != CTL_OK;
 		godwit_close(client);
 	}
 	data_client_forget_login(&quiet);
