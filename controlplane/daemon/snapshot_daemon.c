@@ -462,16 +462,21 @@ static uint32_t find_kept_ms(const struct snapshot_daemon *daemon)
 
 bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves)
 {
-	bool is_ok;
+	struct snapshot_status status;
+	bool is_ok, renews_kept;
 
 	if (!snapshot_daemon_scheduler(daemon))
 		return true;
 	control_loop_guard_stop(STALL_S_MAX);
 	snapshot_scheduler_stop(daemon->scheduler);
-	remove_kept(daemon);
+	snapshot_scheduler_status(daemon->scheduler, &status);
+	/* A node that still waits leaves both files as they are, since they may be a last resort. */
+	renews_kept = saves && status.activity != SNAPSHOT_WAITING;
+	if (renews_kept)
+		remove_kept(daemon);
 	is_ok = !saves || save_last(daemon);
 	daemon->kept_options.goes_on = goes_on_saving;
-	if (saves && !snapshot_daemon_is_failing(daemon))
+	if (renews_kept && !snapshot_daemon_is_failing(daemon))
 		kept_daemon_save(&daemon->kept_options, snapshot_file_path(daemon->file),
 				 find_kept_ms(daemon));
 	snapshot_scheduler_destroy(daemon->scheduler);

@@ -169,6 +169,19 @@ test_a_crash_during_a_wait_keeps_what_was_done_before_the_stop() {
 	wait_until 40 has_items 0
 }
 
+test_a_stop_before_the_join_leaves_the_kept_file() {
+	local sum
+	production_form --set cluster.away_ms=5m
+	store_items 20000
+	node_stop c
+	sum=$(cksum "$WORK"/c/*.kept)
+	node_kill a
+	node_kill b
+	production_start c
+	node_stop c
+	expect_equal "the file" "$(cksum "$WORK"/c/*.kept)" "$sum"
+}
+
 has_kept_items() {
 	[ "$(counter c migration_items_kept)" -gt 0 ]
 }
