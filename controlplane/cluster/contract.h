@@ -427,6 +427,11 @@ struct cluster_snapshot {
 	const struct snapshot_head *head;
 };
 
+/* Decodes the snapshot's latest record of member 'id' into '*node'. Returns false if there is none,
+ * or if 'snapshot' is NULL.
+ */
+bool cluster_recall_record(const struct cluster_snapshot *snapshot, uint64_t id, struct node *node);
+
 /* --- Running the table (table_driver.c) --- */
 
 /* Encodes this node's gossip state and its table into 'bytes', for an exchange of states. Returns

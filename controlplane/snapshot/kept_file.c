@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "controlplane/membership/node_record.h"
 #include "dataplane/inspect/inspect_memory.h"
 #include "storage/prng.h"
 
@@ -281,37 +280,20 @@ static void make_old_copy(struct kept_load *load, uint32_t partition)
 	await_command(load, &command);
 }
 
-/* Returns the generation of the instance that ended the snapshot at its stop, or else 0. */
-static uint64_t find_stopped_generation(const struct cluster_snapshot *snapshot)
-{
-	struct gossip_state state;
-	uint64_t generation = 0;
-	struct node node;
-
-	if (snapshot->cluster_id == 0 ||
-	    gossip_state_decode(&state, snapshot->latest, snapshot->latest_size) != 0)
-		return 0;
-	for (uint32_t i = 0; i < state.record_count; i++) {
-		if (node_record_decode(&node, state.records[i].bytes, state.records[i].size) == 0 &&
-		    node.id == state.sender && node.state != NODE_ACTIVE)
-			generation = node.generation;
-	}
-	gossip_state_release(&state);
-	return generation;
-}
-
 /* The snapshot must be that of the same stop. An operator who has put back an older one wants its
  * items, and not these newer ones.
  */
 static void make_old_copies(struct kept_load *load)
 {
 	const struct cluster_config *config = cluster_config_of(load->options->cluster);
-	const uint64_t generation = find_stopped_generation(config->snapshot);
+	struct node stopped;
 
-	if (cluster_is_cache(load->options->cluster))
+	if (cluster_is_cache(load->options->cluster) ||
+	    !cluster_recall_record(config->snapshot, config->self.id, &stopped) ||
+	    stopped.state == NODE_ACTIVE)
 		return;
 	for (uint32_t p = 0; p < config->partition_count; p++) {
-		if (load->ends[p].version != 0 && load->ends[p].generation == generation &&
+		if (load->ends[p].version != 0 && load->ends[p].generation == stopped.generation &&
 		    load->ends[p].record_count == load->record_counts[p])
 			make_old_copy(load, p);
 	}
