@@ -257,6 +257,9 @@ int dataplane_submit(struct dataplane *dataplane, struct partition_command *comm
 	case PARTITION_DROP:
 		*worker = (struct worker){ .closed = worker->closed, .access = worker->access };
 		break;
+	case PARTITION_CLEAR_SHELF:
+		/* No old copy of the model is ever claimed, so a shelf keeps nothing. */
+		break;
 	case PARTITION_VERIFY: /* what has not come yet is too late */
 		worker->taking = 0;
 		command->is_done = !worker->is_verified || worker->version >= command->version;
