@@ -203,6 +203,9 @@ void replication_query_answer(struct core *core, struct request *request, uint32
 		reply_known(core, request, found->status, found->told, found->number);
 		return;
 	}
+	/* After a jump of the clock, the log would seem to reach back further than it does. */
+	replication_watch_clock(core->replication, core->now_ms);
+	reach_ms = RTE_MIN(reach_ms, core->now_ms - core->replication->awake_ms);
 	switch (replay_begin(core->replay, query.session_id, query.token, query.sequence,
 			     core->now_ms, &dedup_slot)) {
 	case REPLAY_NEW:

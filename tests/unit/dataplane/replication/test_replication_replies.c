@@ -2,6 +2,7 @@
 /* No reply tells of a write that the backup may lack, and no later owner executes a write that was
  * queried.
  */
+#include "dataplane/replication/replication_state.h"
 #include "tests/unit/dataplane/replication/backed_pair.h"
 
 /* The owner executes the write, and the backup's acknowledgement does not arrive. */
@@ -131,6 +132,30 @@ static void query_late_write(void)
 	CU_ASSERT(reply.flags & WIRE_REPLY_NOT_SEEN);
 }
 
+/* Returns how far back an owner says that it knows all writes, 3 s after its log began. */
+static uint64_t find_reach_ms(uint32_t jump_ms)
+{
+	const struct core *core;
+
+	begin_alone();
+	core = cluster.nodes[OWNER].cores[0];
+	pass(1);
+	answer_log_confirm(replication_apply_answers(core->replication->apply, partition),
+			   core->now_ms);
+	pass(2900);
+	unit_cluster_advance(&cluster, jump_ms);
+	pass(100);
+	query_late_write();
+	unit_cluster_destroy(&cluster);
+	return wire_get_u64(reply.value);
+}
+
+static void a_jump_of_the_clock_adds_nothing_to_the_known_time(void)
+{
+	CU_ASSERT(find_reach_ms(0) >= 3000);
+	CU_ASSERT(find_reach_ms(6000) <= 3000);
+}
+
 static bool would_backup_execute_late_write(void)
 {
 	struct core *core = cluster.nodes[BACKUP].cores[0];
@@ -168,6 +193,7 @@ int main(void)
 		UNIT_TEST(a_backup_that_becomes_needed_without_a_lease_stops_writes),
 		UNIT_TEST(a_full_backup_stops_writes_until_it_has_room),
 		UNIT_TEST(an_idle_owner_keeps_its_lease),
+		UNIT_TEST(a_jump_of_the_clock_adds_nothing_to_the_known_time),
 		UNIT_TEST(a_backup_drops_a_queried_write),
 		UNIT_TEST(a_new_copy_drops_a_write_that_was_queried_before),
 		{ NULL, NULL },
