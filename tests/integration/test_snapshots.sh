@@ -450,7 +450,7 @@ restart_with_the_last_copy() {
 
 test_a_stop_saves_the_last_copy() {
 	restart_with_the_last_copy
-	ctl a cluster remove n2 --is-off || { sleep 4; ctl a cluster remove n2 --is-off; }
+	wait_until 30 ctl a cluster remove n2 --is-off >/dev/null 2>&1
 	wait_until 30 has 1000 new
 }
 
