@@ -103,6 +103,9 @@ static bool look_after(struct story *story, uint64_t ms)
 {
 	story->now_ms += ms;
 	unit_cluster_advance(&story->cluster, ms);
+	/* A real worker wakes up without requests too, and takes a longer gap for a clock's jump. */
+	if (story->cluster.keeps_copies)
+		unit_node_turn(&story->cluster.nodes[A]);
 	return look(story);
 }
 
@@ -464,6 +467,9 @@ static struct story *fail_over(bool loses_replies, uint64_t age_ms)
 	struct story *story = story_with_copies(3, key);
 	struct core *move_target = story->cluster.nodes[A].cores[1];
 
+	/* A copy cannot be older than the worker that holds it. */
+	for (uint64_t passed_ms = 0; passed_ms < age_ms; passed_ms += 100)
+		look_after(story, 100);
 	story->lose = UINT32_MAX;
 	story->loses_replies = loses_replies;
 	ask(story, increment(key));
