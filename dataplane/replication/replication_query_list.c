@@ -87,6 +87,12 @@ bool query_list_add(struct query_list *list, const struct queried_write *write, 
 	return true;
 }
 
+void query_list_prolong(struct query_list *list, uint64_t gap_ms)
+{
+	for (uint64_t position = list->expired + 1; position <= list->last; position++)
+		entry_at(list, position)->write.until_ms += gap_ms;
+}
+
 void query_list_clear(struct query_list *list, uint32_t partition)
 {
 	list->newest[partition] = 0;

@@ -39,6 +39,9 @@ uint64_t query_list_bytes_max(void);
  */
 bool query_list_add(struct query_list *list, const struct queried_write *write, uint64_t now_ms);
 
+/* Keeps each write longer by 'gap_ms', a time that the clock shows but that may not have passed. */
+void query_list_prolong(struct query_list *list, uint64_t gap_ms);
+
 /* Forgets the writes of a partition that this node has dropped. A later copy brings them again. */
 void query_list_clear(struct query_list *list, uint32_t partition);
 

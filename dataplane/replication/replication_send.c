@@ -580,6 +580,8 @@ void replication_send_queried(const struct core *core, struct copy_out *out,
  */
 static bool pass_on_queried(const struct core *core, struct copy_out *out)
 {
+	/* A command can get here before the turn has noticed a jump of the clock. */
+	replication_watch_clock(core->replication, core->now_ms);
 	for (uint32_t i = 0; i < PASSED_ON_MAX && replication_feed_has_room(&out->feed); i++) {
 		const struct queried_write *write =
 			query_list_next(core->replication->queried, &out->queried_next);

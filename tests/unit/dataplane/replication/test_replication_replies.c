@@ -182,6 +182,16 @@ static void a_new_copy_drops_a_write_that_was_queried_before(void)
 	unit_cluster_destroy(&cluster);
 }
 
+static void a_jump_of_the_clock_expires_no_queried_write(void)
+{
+	begin_alone();
+	query_late_write();
+	unit_cluster_advance(&cluster, 2 * QUERY_LIST_MS);
+	copy_empty_partition();
+	CU_ASSERT_FALSE(would_backup_execute_late_write());
+	unit_cluster_destroy(&cluster);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -196,6 +206,7 @@ int main(void)
 		UNIT_TEST(a_jump_of_the_clock_adds_nothing_to_the_known_time),
 		UNIT_TEST(a_backup_drops_a_queried_write),
 		UNIT_TEST(a_new_copy_drops_a_write_that_was_queried_before),
+		UNIT_TEST(a_jump_of_the_clock_expires_no_queried_write),
 		{ NULL, NULL },
 	};
 
