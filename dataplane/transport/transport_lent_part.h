@@ -21,18 +21,16 @@ static inline uint8_t *lent_part_place(const struct rte_mbuf *mbuf)
 }
 
 /* Returns whether a reply with 'size' bytes of a part goes in clear from its own buffer to this
- * worker's socket, in several segments. With a bypass, another worker may send it after this turn.
+ * worker's socket, in several segments.
  */
 static inline bool lent_part_suits(const struct core *core, const struct request *request,
 				   uint32_t size)
 {
 	const struct packet_view *view = request->view;
-	const struct port *port = core->shared->port;
 
-	return core->shared->gathers && !(port && port->bypass) &&
-	       size > core->shared->short_size_max && view->wire.op_count == 1 &&
-	       request->reply != core->scratch && !view->is_forwarded && !view->is_local &&
-	       !core_will_seal(core, view->frame);
+	return core->shared->gathers && size > core->shared->short_size_max &&
+	       view->wire.op_count == 1 && request->reply != core->scratch && !view->is_forwarded &&
+	       !view->is_local && !core_will_seal(core, view->frame);
 }
 
 static inline void lent_part_set(struct rte_mbuf *mbuf, const uint8_t *bytes, uint32_t size)
