@@ -101,7 +101,7 @@ test_a_member_that_never_returns_is_named_and_can_be_removed() {
 	lacking=$(wc -l <"$WORK/c.jsonl")
 	launch_all a b
 	wait_until 60 sees_states b "a=alive b=alive c=dead "
-	expect_match "check" "$(verdict b)" 'cluster remove c --is-off.*snapshots of an earlier release'
+	expect_match "check" "$(verdict b)" 'snapshots of an earlier release.*cluster remove c --is-off'
 	ctl b cluster remove c --is-off >/dev/null
 	wait_until 60 sees_all_served a
 	wait_until 10 counts_items a $((200 - lacking))
