@@ -451,7 +451,7 @@ void host_init(struct model *model, uint32_t index)
 		.sending_max = BACKUP_COUNT_MAX,
 		.giving_max = 1,
 		.syncs = &host->syncs,
-		.host = { host, wake },
+		.host = { .context = host, .wake = wake },
 	};
 
 	host->model = model;
