@@ -448,6 +448,11 @@ static void start_hashed(void)
 	bench_workers_start(hashed.workers, HASHED_WORKERS);
 	/* Keys are sampled by the clock, so their share would depend on how fast callgrind runs. */
 	hashed.workers[0].core->shared->skips_samples = true;
+	/* The workers' clocks stand still, or a slow run would also count the work of each second. */
+	for (uint32_t i = 0; i < HASHED_WORKERS; i++) {
+		hashed.workers[i].core->clock.anchor_ticks = UINT64_MAX;
+		hashed.workers[i].core->clock.ns_per_tick_scaled = 0;
+	}
 }
 
 static void run_hashed_turn(struct core *core)
