@@ -253,8 +253,20 @@ static bool has_node_0_left(struct sim *sim)
 	return sim->servers[0].is_away;
 }
 
+/* A periodic save writes the members too, and would hide that no note has done so. */
+static void restart_without_periodic_saves(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim->servers[i].disk->interval_ms = 0;
+	crash_all(sim);
+	start_all(sim);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[0].node, 0));
+}
+
 static void leave_for_good(struct sim *sim)
 {
+	restart_without_periodic_saves(sim);
 	leave(sim);
 	CU_ASSERT(sim_run_for(sim, 20 * SECOND_US, has_node_0_left));
 }
@@ -263,6 +275,7 @@ static void remove_node_0(struct sim *sim)
 {
 	char error[CLUSTER_ERROR_SIZE];
 
+	restart_without_periodic_saves(sim);
 	sim_prove_death(sim, 0);
 	sim_crash_node(sim, 0);
 	sim_run_for(sim, 15 * SECOND_US, NULL);
@@ -274,6 +287,7 @@ static void stop_and_remove_node_0(struct sim *sim)
 {
 	char error[CLUSTER_ERROR_SIZE];
 
+	restart_without_periodic_saves(sim);
 	stop(sim);
 	sim->servers[0].is_away = true;
 	for (uint32_t i = 0; i < 2000 && sim->servers[0].node; i++)
