@@ -3,6 +3,7 @@
  * work nor time.
  */
 #include "controlplane/migration/copies/manager_state.h"
+#include "controlplane/migration/migrator_state.h"
 #include "tests/simulation/wide_cluster.h"
 #include "tests/unit/unit.h"
 
@@ -64,17 +65,19 @@ static uint32_t count_open_proposals(const struct wide_cluster *wide)
 	return count;
 }
 
-/* A run of the replica manager takes no virtual time. So this asks whether the commits of the first
- * burst have made one due.
+/* A run of the replica manager takes no virtual time. So this wakes it, as a commit does, right
+ * after the run that has opened many proposals, and asks whether the next run is due.
  */
 static void check_pause_of_manager(struct wide_cluster *wide)
 {
+	struct replica_manager *manager = wide->nodes[1]->migrator->manager;
 	uint64_t end_ms = wide->now_ms + OUTAGE_MS_MAX;
 
 	while (count_open_proposals(wide) < 128 && wide->now_ms < end_ms)
 		wide_run(wide, NULL, 1);
 	CU_ASSERT(wide->now_ms < end_ms);
-	CU_ASSERT(manager_wait_us(migrator_manager(wide->nodes[1]->migrator)) > 0);
+	manager_hurry(manager);
+	CU_ASSERT(manager_wait_us(manager) > 0);
 }
 
 /* Gossip finds nothing wrong with the owner, so only the quiet streams can wake the partitions. */
