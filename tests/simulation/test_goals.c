@@ -318,14 +318,11 @@ SCENE(a_node_that_fills_up_is_relieved_for_good, .node_count = 3, .partition_cou
 	CU_ASSERT(stays_calm(sim));
 }
 
-SCENE(a_node_is_relieved_only_after_a_restore, .node_count = 3, .partition_count = 32,
-      .worker_count = 1, .is_auto = true, .is_filling = true, .balance = BALANCE_COUNT,
-      .balancing.lasting_ms = 20000)
+static void expect_relief_only_after_restore(struct sim *sim)
 {
 	uint32_t full, owned, round = 0;
 	const struct room *room;
 
-	begin(sim);
 	full = (find_leader(sim) + 1) % 3;
 	owned = owned_by(sim, full);
 	room = &gossip_self(sim->servers[full].node->gossip)->health.room;
@@ -338,6 +335,61 @@ SCENE(a_node_is_relieved_only_after_a_restore, .node_count = 3, .partition_count
 	CU_ASSERT_EQUAL(owned_by(sim, full), owned);
 	wait_s(sim, 15);
 	CU_ASSERT(owned_by(sim, full) < owned);
+}
+
+SCENE(a_node_is_relieved_only_after_a_restore, .node_count = 3, .partition_count = 32,
+      .worker_count = 1, .is_auto = true, .is_filling = true, .balance = BALANCE_COUNT,
+      .balancing.lasting_ms = 20000)
+{
+	begin(sim);
+	expect_relief_only_after_restore(sim);
+}
+
+/* A restore pins no partition while a member leaves. Node 3 cannot finish leaving here, because the
+ * others cannot save what it has given them.
+ */
+SCENE(relief_waits_for_a_restore_also_while_a_member_leaves, .node_count = 4, .partition_count = 32,
+      .worker_count = 1, .is_auto = true, .is_filling = true, .balance = BALANCE_COUNT,
+      .balancing.lasting_ms = 20000, .faults = SIM_FAULT_SNAPSHOT, .is_every_fault = true)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	prepare(sim);
+	begin(sim);
+	save_at(sim, 3);
+	for (uint32_t i = 0; i < 3; i++)
+		sim->servers[i].disk->file.is_off = true;
+	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[3].node, sim->now_us, true, error), 0);
+	wait_s(sim, 5);
+	expect_relief_only_after_restore(sim);
+	CU_ASSERT(sim->servers[3].node && cluster_self(cluster_at(sim, 3))->state == NODE_LEAVING);
+	for (uint32_t i = 0; i < 3; i++)
+		sim->servers[i].disk->file.is_off = false;
+}
+
+/* The plan takes all backups from node 2, as one that makes room for a restore might. */
+SCENE(backups_are_levelled_only_after_a_restore, .copies = 2, .node_count = 3,
+      .partition_count = 16, .worker_count = 1, .is_auto = true)
+{
+	static struct partition_goal goals[PARTITION_COUNT_MAX];
+	struct cluster *leader;
+	struct table_plan head;
+
+	begin(sim);
+	leader = cluster_at(sim, find_leader(sim));
+	head = *placement_plan(leader);
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		if (!sim_is_backup(sim->servers[2].node, p))
+			continue;
+		goals[p].nodes[0] = cluster_table_owner(cluster_owners(leader), p);
+		goals[p].nodes[1] = sim_node_id(goals[p].nodes[0] == sim_node_id(0) ? 1 : 0);
+	}
+	restore_notice_give(leader);
+	placement_enter_plan(leader, &head, goals);
+	wait_s(sim, 12);
+	CU_ASSERT_EQUAL(held_by(sim, 2), owned_by(sim, 2));
+	wait_s(sim, 13);
+	CU_ASSERT(held_by(sim, 2) > owned_by(sim, 2));
 }
 
 int main(void)
@@ -357,6 +409,8 @@ int main(void)
 		UNIT_TEST(a_plan_whose_leader_dies_between_two_pieces_is_made_again),
 		UNIT_TEST(a_node_that_fills_up_is_relieved_for_good),
 		UNIT_TEST(a_node_is_relieved_only_after_a_restore),
+		UNIT_TEST(relief_waits_for_a_restore_also_while_a_member_leaves),
+		UNIT_TEST(backups_are_levelled_only_after_a_restore),
 		{ 0 },
 	};
 
