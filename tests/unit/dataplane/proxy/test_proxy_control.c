@@ -103,7 +103,9 @@ static bool look_after(struct story *story, uint64_t ms)
 {
 	story->now_ms += ms;
 	unit_cluster_advance(&story->cluster, ms);
-	/* A real worker wakes up without requests too, and takes a longer gap for a clock's jump. */
+	/* A real worker takes turns while it is idle. Without them, it would conclude that its
+	 * clock has jumped.
+	 */
 	if (story->cluster.keeps_copies)
 		unit_node_turn(&story->cluster.nodes[A]);
 	return look(story);
