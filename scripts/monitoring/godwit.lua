@@ -9,7 +9,7 @@ local MAGIC, VERSION = 0x47, 1
 local VERSION_OF_SLOTS = 2
 local CLIENT_SEALED_VERSION = 0xc1
 local SEALED_VERSIONS, SEALED_SIZE_MIN = { [0x81] = true, [CLIENT_SEALED_VERSION] = true }, 32
-local SEGMENT_VERSION, SEGMENT_HEADER_SIZE, FRAGMENT_HEADER_SIZE = 0x41, 4, 8
+local SEGMENT_VERSION, SEGMENT_HEADER_SIZE, FRAGMENT_HEADER_SIZE, JOINED_SIZE_MAX = 0x41, 4, 8, 8972
 local HEADER_SIZE, FORWARD_SIZE = 24, 24
 local IPV6_SIZE, MAP_IPV6 = 16, 0x8000
 
@@ -34,11 +34,14 @@ local STATUSES = {
 local UNAVAILABLE, TOO_FEW_COPIES, REPLY_TOO_FEW_COPIES = 11, 14, 0x04
 local RECORDS = {
 	[1] = "PUT", [2] = "TOUCH", [3] = "REMOVE", [4] = "FLUSH", [5] = "PARTS", [6] = "PIECE", [7] = "CHECK",
+	[8] = "ANSWER", [9] = "RECALLED", [10] = "USE", [11] = "PUT_STAMPED", [12] = "PUT_ANSWERED", [13] = "DATABASE_FLUSH",
 }
 local REFUSALS_OF_COPIES = { [1] = "UNKNOWN", [2] = "NO_SPACE", [3] = "DIFFERS", [4] = "MALFORMED" }
 local STAGES = { [1] = "send the challenge back", [2] = "granted", [3] = "refused" }
 
 local HAS_VERSION, HAS_TTL, CLIENT_FLAGS, UPLOAD, TTL_SECONDS = 0x01, 0x02, 0x04, 0x08, 0x10
+-- HAS_TTL and KEEP_TTL together make the ttl a date, whose upper 16 bits replace those of the value's size.
+local HAS_DATE = 0x42
 local REPLY_CLIENT_FLAGS = 0x01
 
 -- ---- fields: what a display filter can name ----
@@ -236,7 +239,10 @@ end
 
 local function dissect_request_op(tvb, at, tree)
 	if tvb:len() - at < 8 then return nil end
-	local opcode, flags, key_size, value_size = tvb(at, 1):uint(), tvb(at + 1, 1):uint(), tvb(at + 2, 2):uint(), tvb(at + 4, 4):uint()
+	local opcode, flags, key_size = tvb(at, 1):uint(), tvb(at + 1, 1):uint(), tvb(at + 2, 2):uint()
+	local date_high = bit.band(flags, HAS_DATE) == HAS_DATE and tvb(at + 4, 2):uint()
+	local size_field = date_high and tvb(at + 6, 2) or tvb(at + 4, 4)
+	local value_size = size_field:uint()
 	local has_version, has_ttl = bit.band(flags, HAS_VERSION) ~= 0, bit.band(flags, HAS_TTL) ~= 0
 	local size = 8 + (has_version and 8 or 0) + (has_ttl and 4 or 0) + key_size + value_size
 	if key_size == 0 or key_size > 250 or size > tvb:len() - at then return nil end
@@ -246,13 +252,16 @@ local function dissect_request_op(tvb, at, tree)
 	op:add(f.opcode, tvb(at, 1))
 	add_request_flags(op, tvb(at + 1, 1))
 	op:add(f.key_size, tvb(at + 2, 2))
-	op:add(f.value_size, tvb(at + 4, 4))
+	op:add(f.value_size, size_field)
 	at = at + 8
 	if has_version then
 		add_version(op, tvb(at, 8))
 		at = at + 8
 	end
-	if has_ttl then
+	if date_high then
+		op:add(f.expires_at_ms, tvb(at, 4), UInt64(tvb(at, 4):uint(), date_high))
+		at = at + 4
+	elseif has_ttl then
 		op:add(bit.band(flags, TTL_SECONDS) ~= 0 and f.ttl_s or f.ttl_ms, tvb(at, 4))
 		at = at + 4
 	end
@@ -533,7 +542,7 @@ local function is_segment(tvb)
 end
 
 -- A datagram that lies wholly in the segment is dissected. Of the others, only the fragment's place is shown.
-local function dissect_segment(tvb, pinfo, tree)
+local function dissect_segment(tvb, tree)
 	local subtree = tree:add(godwit, tvb(), "Godwit segment")
 	local at, all = SEGMENT_HEADER_SIZE, {}
 	while tvb:len() - at > FRAGMENT_HEADER_SIZE do
@@ -550,13 +559,41 @@ local function dissect_segment(tvb, pinfo, tree)
 		all[#all + 1] = words
 		at = at + FRAGMENT_HEADER_SIZE + size
 	end
+	return table.concat(all, "; ")
+end
+
+-- Returns whether the first segment's header, and a possible fragment, stand at every multiple of 'size'.
+local function has_segments_of(tvb, size)
+	for at = size, tvb:len() - 1, size do
+		local fragment = at + SEGMENT_HEADER_SIZE
+		if tvb:len() - fragment <= FRAGMENT_HEADER_SIZE or tvb(at, 4):uint() ~= tvb(0, 4):uint() then return false end
+		local total, offset = tvb(fragment + 4, 2):uint(), tvb(fragment + 6, 2):uint()
+		if total < HEADER_SIZE or total > JOINED_SIZE_MAX or offset >= total then return false end
+	end
+	return true
+end
+
+-- A capture shows a series of segments as one frame if the card cuts or joins them, and on a loopback. It does not record their size.
+local function find_segment_size(tvb)
+	local bytes, found = tvb:raw(), SEGMENT_HEADER_SIZE + FRAGMENT_HEADER_SIZE
+	repeat
+		found = bytes:find(bytes:sub(1, SEGMENT_HEADER_SIZE), found + 1, true)
+	until not found or has_segments_of(tvb, found - 1)
+	return found and found - 1 or tvb:len()
+end
+
+local function dissect_series(tvb, pinfo, tree)
+	local size, all = find_segment_size(tvb), {}
+	for at = 0, tvb:len() - 1, size do
+		all[#all + 1] = dissect_segment(tvb(at, math.min(size, tvb:len() - at)):tvb(), tree)
+	end
 	pinfo.cols.protocol = "Godwit"
 	pinfo.cols.info = "SEGMENT " .. table.concat(all, "; ")
 	return tvb:len()
 end
 
 function godwit.dissector(tvb, pinfo, tree)
-	if is_segment(tvb) then return dissect_segment(tvb, pinfo, tree) end
+	if is_segment(tvb) then return dissect_series(tvb, pinfo, tree) end
 	if is_sealed(tvb) then return dissect_sealed(tvb, pinfo, tree) end
 	if not is_godwit(tvb) then return 0 end
 	local kind = KINDS[tvb(2, 1):uint()]

@@ -107,6 +107,30 @@ test_a_conversation_over_ipv6() {
 	expect_equal "malformed" "$(shark -r "$WORK/live" -Y 'godwit.malformed || _ws.lua.error')" ""
 }
 
+# Each node owns some of the keys, so n1 forwards dates and parts, and both send copies. The loopback shows a series as one frame.
+test_a_cluster_with_copies_dates_and_large_values() {
+	local node=(--set data.port.kind=socket --set data.address=127.0.0.1 --set cluster.insecure_bus=on --set cluster.copies=2) key
+	net_create a
+	in_net a ip link set lo mtu 1500
+	in_net a tshark -q -i lo -f 'udp portrange 7700-7763' -w "$WORK/live" >/dev/null 2>&1 &
+	echo $! >>"$WORK/pids"
+	node_start a/1 "${node[@]}" --set node.name=n1 --set cluster.listen=127.0.0.1:7800 --set resp.listen=6379
+	ctl a cluster create >/dev/null
+	node_start a/2 "${node[@]}" --set node.name=n2 --set cluster.listen=127.0.0.1:7810 --set cluster.join=127.0.0.1:7800 \
+		--set data.udp_port=7710 --set admin.listen=off
+	is_forwarded() {
+		for key in {1..8}; do
+			printf '%s\n' "SET large$key $(printf %020000d 0)" "GET large$key" "HSET hash$key name value" "INCR count$key" \
+				"SET date$key value PXAT 4102444800000"
+		done | in_net a redis-cli >/dev/null && has_seen "FORWARD (REQUEST SET date" && has_seen COPIED
+	}
+	wait_until 30 is_forwarded
+	expect_equal "malformed" "$(shark -r "$WORK/live" -Y 'godwit.malformed || _ws.lua.error')" ""
+	expect_match "series" "$(shark -r "$WORK/live" -Y 'frame.len > 8000')" 'SEGMENT bytes 0-1459 of [0-9]+; bytes 1460-2919 of'
+	expect_match "dates" "$(shark -r "$WORK/live" -Y 'godwit.kind == 5' -T fields -e godwit.expires_at_ms)" '410244[0-9]{7}'
+	expect_equal "unknown records" "$(shark -r "$WORK/live" -Y godwit.record -V | grep -E '^ +unknown' || true)" ""
+}
+
 # has_seen TEXT
 has_seen() {
 	shark -r "$WORK/live" | grep -q "$1"
