@@ -34,7 +34,7 @@ local STATUSES = {
 local UNAVAILABLE, TOO_FEW_COPIES, REPLY_TOO_FEW_COPIES = 11, 14, 0x04
 local RECORDS = {
 	[1] = "PUT", [2] = "TOUCH", [3] = "REMOVE", [4] = "FLUSH", [5] = "PARTS", [6] = "PIECE", [7] = "CHECK",
-	[8] = "ANSWER", [9] = "RECALLED", [10] = "USE", [11] = "PUT_STAMPED", [12] = "PUT_ANSWERED", [13] = "DATABASE_FLUSH",
+	[8] = "ANSWER", [9] = "RECALLED", [10] = "USE", [11] = "PUT_XMETA", [12] = "PUT_ANSWERED", [13] = "DATABASE_FLUSH",
 }
 local REFUSALS_OF_COPIES = { [1] = "UNKNOWN", [2] = "NO_SPACE", [3] = "DIFFERS", [4] = "MALFORMED" }
 local STAGES = { [1] = "send the challenge back", [2] = "granted", [3] = "refused" }
@@ -197,6 +197,9 @@ local REQUEST_VALUES = {
 	GET_PART = { { f.offset, 4 }, { f.wanted, 4 } },
 	PUT_PART = { { f.upload, 4 }, { f.total, 4 }, { f.offset, 4 }, { f.part_size, 2 }, { nil, 2 } },
 }
+local STORES_VALUE = { SET = true, ADD = true, REPLACE = true, CAS = true }
+-- So many bytes follow the item's value in these operations and records.
+local TRAILER_SIZES = { META = 24, PUT_XMETA = 9, PUT_ANSWERED = 8 }
 local UPLOAD_VALUE = { { f.upload, 4 }, { f.total, 4 } }
 
 -- By opcode, of replies that are OK.
@@ -269,8 +272,11 @@ local function dissect_request_op(tvb, at, tree)
 	op:add(f.key, tvb(at, key_size), key)
 	op:append_text(" " .. key)
 	at = at + key_size
-	local form = bit.band(flags, UPLOAD) ~= 0 and UPLOAD_VALUE or REQUEST_VALUES[name]
-	add_value(op, tvb, at, value_size, form, bit.band(flags, CLIENT_FLAGS) ~= 0)
+	local own_size = value_size - (TRAILER_SIZES[name] or 0)
+	if own_size < 0 then return nil end
+	local executed = name == "META" and OPCODES[tvb(at + own_size, 1):uint()] or name
+	local form = bit.band(flags, UPLOAD) ~= 0 and UPLOAD_VALUE or REQUEST_VALUES[executed]
+	add_value(op, tvb, at, own_size, form, STORES_VALUE[executed] and bit.band(flags, CLIENT_FLAGS) ~= 0)
 	return at + value_size, name .. " " .. key
 end
 
@@ -293,6 +299,8 @@ local function dissect_reply_op(tvb, at, tree)
 	return at + 16 + value_size, name .. " " .. result
 end
 
+local is_godwit, dissect_datagram -- They are defined below.
+
 -- All operations of a datagram; returns what the list of packets says.
 local function dissect_operations(tvb, tree, dissect_op)
 	local at, words = HEADER_SIZE, {}
@@ -302,9 +310,14 @@ local function dissect_operations(tvb, tree, dissect_op)
 		at = behind
 		table.insert(words, text)
 	end
-	if #words < tvb(3, 1):uint() or at < tvb:len() then tree:add_proto_expert_info(malformed) end
-	if #words > 3 then return string.format("%s, %s, ... (%d)", words[1], words[2], #words) end
-	return table.concat(words, ", ")
+	local text = #words > 3 and string.format("%s, %s, ... (%d)", words[1], words[2], #words) or table.concat(words, ", ")
+	local rest = at < tvb:len() and tvb(at):tvb()
+	if #words < tvb(3, 1):uint() or rest and not is_godwit(rest) then
+		tree:add_proto_expert_info(malformed)
+	elseif rest then -- A series of datagrams was captured as one frame.
+		return text .. "; " .. dissect_datagram(rest, tree)
+	end
+	return text
 end
 
 -- ---- bodies by kind: each returns what the list of packets says ----
@@ -382,7 +395,7 @@ local function dissect_record(tvb, at, tree)
 		record:add(f.key, tvb(at + 24, key_size), key)
 		record:append_text(" " .. key)
 	end
-	if value_size > 0 then add_bytes(record, tvb(at + 24 + key_size, value_size)) end
+	add_value(record, tvb, at + 24 + key_size, value_size - (TRAILER_SIZES[kind] or 0))
 	return at + size
 end
 
@@ -425,7 +438,7 @@ function bodies.GOODBYE() return "" end
 local BODY_SIZES = { HELLO = 64, HELLO_REPLY = 64, MAP_REQUEST = 8, MAP_REPLY = 8, FORWARD = FORWARD_SIZE + HEADER_SIZE,
 	FORWARD_REPLY = FORWARD_SIZE + HEADER_SIZE, COPY = 32, COPIED = 16 }
 
-local function dissect_datagram(tvb, tree)
+function dissect_datagram(tvb, tree)
 	local kind = KINDS[tvb(2, 1):uint()]
 	local subtree = tree:add(godwit, tvb(), "Godwit " .. kind)
 	add_all(subtree, tvb, 1, { { f.version, 1 }, { f.kind, 1 }, { f.op_count, 1 }, { f.session, 4 }, { f.token, 8 }, { f.sequence, 4 },
@@ -439,7 +452,7 @@ local function dissect_datagram(tvb, tree)
 	return words ~= "" and kind .. " " .. words or kind, subtree
 end
 
-local function is_godwit(tvb)
+function is_godwit(tvb)
 	if tvb:len() < HEADER_SIZE or tvb(0, 1):uint() ~= MAGIC then return false end
 	local version, kind = tvb(1, 1):uint(), KINDS[tvb(2, 1):uint()]
 	return version == VERSION and kind ~= nil or version == VERSION_OF_SLOTS and kind == "HELLO_REPLY"
@@ -527,14 +540,12 @@ local function is_sealed(tvb)
 	return tvb:len() >= SEALED_SIZE_MIN and tvb(0, 1):uint() == MAGIC and SEALED_VERSIONS[tvb(1, 1):uint()] ~= nil and KINDS[tvb(2, 1):uint()] ~= nil
 end
 
-local function dissect_sealed(tvb, pinfo, tree)
+local function dissect_sealed(tvb, tree)
 	local words = "sealed " .. KINDS[tvb(2, 1):uint()]
 	add_all(tree:add(godwit, tvb(), "Godwit " .. words), tvb, 1, tvb(1, 1):uint() == CLIENT_SEALED_VERSION and
 		{ { f.version, 1 }, { f.kind, 1 }, { f.op_count, 1 }, { f.session, 4 }, { f.sealer, 1 }, { f.counter, 7 } } or
 		{ { f.version, 1 }, { f.kind, 1 }, { f.sealer, 1 }, { f.stamp, 4 }, { f.counter, 8 } })
-	pinfo.cols.protocol = "Godwit"
-	pinfo.cols.info = words
-	return tvb:len()
+	return words
 end
 
 local function is_segment(tvb)
@@ -556,6 +567,7 @@ local function dissect_segment(tvb, tree)
 		local fragment = subtree:add(tvb(at, FRAGMENT_HEADER_SIZE + size), "Datagram " .. tvb(at, 4):bytes():tohex() .. ", " .. words)
 		local bytes = tvb(at + FRAGMENT_HEADER_SIZE, size):tvb()
 		if size == total and is_godwit(bytes) then words = dissect_datagram(bytes, fragment) end
+		if size == total and is_sealed(bytes) then words = dissect_sealed(bytes, fragment) end
 		all[#all + 1] = words
 		at = at + FRAGMENT_HEADER_SIZE + size
 	end
@@ -573,7 +585,8 @@ local function has_segments_of(tvb, size)
 	return true
 end
 
--- A capture shows a series of segments as one frame if the card cuts or joins them, and on a loopback. It does not record their size.
+-- Returns the size of one segment, which a capture does not record. A series of segments is captured as one frame if the card cuts or
+-- joins them, and on a loopback.
 local function find_segment_size(tvb)
 	local bytes, found = tvb:raw(), SEGMENT_HEADER_SIZE + FRAGMENT_HEADER_SIZE
 	repeat
@@ -582,19 +595,20 @@ local function find_segment_size(tvb)
 	return found and found - 1 or tvb:len()
 end
 
-local function dissect_series(tvb, pinfo, tree)
+local function dissect_series(tvb, tree)
 	local size, all = find_segment_size(tvb), {}
 	for at = 0, tvb:len() - 1, size do
 		all[#all + 1] = dissect_segment(tvb(at, math.min(size, tvb:len() - at)):tvb(), tree)
 	end
-	pinfo.cols.protocol = "Godwit"
-	pinfo.cols.info = "SEGMENT " .. table.concat(all, "; ")
-	return tvb:len()
+	return "SEGMENT " .. table.concat(all, "; ")
 end
 
 function godwit.dissector(tvb, pinfo, tree)
-	if is_segment(tvb) then return dissect_series(tvb, pinfo, tree) end
-	if is_sealed(tvb) then return dissect_sealed(tvb, pinfo, tree) end
+	if is_segment(tvb) or is_sealed(tvb) then
+		pinfo.cols.protocol = "Godwit"
+		pinfo.cols.info = is_segment(tvb) and dissect_series(tvb, tree) or dissect_sealed(tvb, tree)
+		return tvb:len()
+	end
 	if not is_godwit(tvb) then return 0 end
 	local kind = KINDS[tvb(2, 1):uint()]
 	if not pinfo.visited then note(tvb, pinfo, kind) end

@@ -37,6 +37,12 @@ def more():
     yield "binary_key_again", b"G\1\3\1" + session + struct.pack(">II", 22, 7) + operation(1, 0, b"\0\xffk", b"")
     reply = dict(vectors())["hello_reply"]
     yield "no_slots", b"G\2" + reply[2:40] + b"\3" + reply[41:76] + b"\x10" + reply[77:]
+    head = b"G\1\3\1" + session + struct.pack(">II", 24, 7)
+    yield "series", head + operation(1, 0, b"a", b"") + head + operation(1, 0, b"b", b"")
+    yield "get_part", head + operation(13, 0x04, b"movie", struct.pack(">II", 0, 8164))
+    yield "meta", head + operation(19, 0x04, b"city", b"Delft" + struct.pack(">IB15xQ", 32, 2, 7))
+    yield "date", head + struct.pack(">BBHHHI", 2, 0x42, 4, 0x3bb, 5, 0x2cc3d800) + b"cityDelft"
+    yield "sealed_in_segment", b"GA\0\0" + struct.pack(">IHH", 1, 64, 0) + b"G\x81\5" + bytes(61)
     yield "cut_off", b"G\1\3\2" + session + struct.pack(">II", 23, 7) + operation(1, 0, b"key", b"") + b"\1"
 
 

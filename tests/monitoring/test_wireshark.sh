@@ -45,6 +45,8 @@ test_each_vector_is_explained() {
 	expect_equal "features_request" "$(said features_request)" "REQUEST SET city, COUNT city, ... (4)"
 	expect_equal "copy" "$(said copy)" "COPY number 5"
 	expect_equal "copied" "$(said copied)" "COPIED up to number 5"
+	expect_equal "series" "$(said series)" "REQUEST GET a; REQUEST GET b"
+	expect_equal "sealed_in_segment" "$(said sealed_in_segment)" "SEGMENT sealed FORWARD"
 	expect_equal "frames" "$(wc -l <"$WORK/list")" "$(wc -l <"$WORK/names")"
 	expect_equal "frames of another protocol" "$(shark -r "$WORK/capture" -Y '!godwit')" ""
 	expect_equal "malformed" "$(shark -r "$WORK/capture" -Y godwit.malformed -T fields -e _ws.col.Info)" "$(said cut_off)"
@@ -61,6 +63,9 @@ test_fields_have_the_values_of_the_documentation() {
 	expect_equal "refusals" "$(fields refusals godwit.owner godwit.owner_port godwit.retry_us)" "10.77.0.3 7701 500"
 	expect_equal "flags" "$(fields features_request godwit.ttl_s godwit.client_flags godwit.count_mode)" "3600 32 0x01"
 	expect_equal "part" "$(fields put_part godwit.upload godwit.total godwit.offset godwit.part_size)" "9 3000 1024 1024"
+	expect_equal "get_part" "$(fields get_part godwit.wanted godwit.client_flags)" "8164 "
+	expect_equal "meta" "$(fields meta godwit.text godwit.client_flags)" "Delft 32"
+	expect_equal "date" "$(fields date godwit.text godwit.expires_at_ms)" "Delft 4102444800000"
 	expect_equal "binary key" "$(fields binary_key godwit.key)" '\x00\xffk'
 	expect_equal "copy" "$(fields copy godwit.partition godwit.key godwit.text)" "52 city,visits Delft"
 	expect_equal "copied" "$(fields copied godwit.refusal)" 1
@@ -107,9 +112,9 @@ test_a_conversation_over_ipv6() {
 	expect_equal "malformed" "$(shark -r "$WORK/live" -Y 'godwit.malformed || _ws.lua.error')" ""
 }
 
-# Each node owns some of the keys, so n1 forwards dates and parts, and both send copies. The loopback shows a series as one frame.
+# n1 forwards SETs with an expiry date, and parts of large values. On the loopback, a series of segments is captured as one frame.
 test_a_cluster_with_copies_dates_and_large_values() {
-	local node=(--set data.port.kind=socket --set data.address=127.0.0.1 --set cluster.insecure_bus=on --set cluster.copies=2) key
+	local node=(--set data.port.kind=socket --set data.address=127.0.0.1 --set cluster.insecure_bus=on --set cluster.copies=2) key round=0
 	net_create a
 	in_net a ip link set lo mtu 1500
 	in_net a tshark -q -i lo -f 'udp portrange 7700-7763' -w "$WORK/live" >/dev/null 2>&1 &
@@ -119,16 +124,16 @@ test_a_cluster_with_copies_dates_and_large_values() {
 	node_start a/2 "${node[@]}" --set node.name=n2 --set cluster.listen=127.0.0.1:7810 --set cluster.join=127.0.0.1:7800 \
 		--set data.udp_port=7710 --set admin.listen=off
 	is_forwarded() {
-		for key in {1..8}; do
+		round=$((round + 1)) # A replica gets no value that it has already.
+		for key in "$round"{1..8}; do
 			printf '%s\n' "SET large$key $(printf %020000d 0)" "GET large$key" "HSET hash$key name value" "INCR count$key" \
 				"SET date$key value PXAT 4102444800000"
-		done | in_net a redis-cli >/dev/null && has_seen "FORWARD (REQUEST SET date" && has_seen COPIED
+		done | in_net a redis-cli >/dev/null && has_seen "FORWARD (REQUEST SET date" && has_seen "bytes 0-1459 of [0-9]*; bytes 1460-2919" &&
+			[ -n "$(shark -r "$WORK/live" -Y 'godwit.record == 12 && godwit.kind != 5 && godwit.text == "value"')" ]
 	}
 	wait_until 30 is_forwarded
 	expect_equal "malformed" "$(shark -r "$WORK/live" -Y 'godwit.malformed || _ws.lua.error')" ""
-	expect_match "series" "$(shark -r "$WORK/live" -Y 'frame.len > 8000')" 'SEGMENT bytes 0-1459 of [0-9]+; bytes 1460-2919 of'
 	expect_match "dates" "$(shark -r "$WORK/live" -Y 'godwit.kind == 5' -T fields -e godwit.expires_at_ms)" '410244[0-9]{7}'
-	expect_equal "unknown records" "$(shark -r "$WORK/live" -Y godwit.record -V | grep -E '^ +unknown' || true)" ""
 }
 
 # has_seen TEXT

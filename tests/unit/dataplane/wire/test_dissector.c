@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/wire/wire_copy.h"
 #include "dataplane/wire/wire_format.h"
 #include "tests/unit/unit.h"
 
@@ -24,8 +25,8 @@ static char *load(const char *path)
 }
 
 /* Checks that the table of the dissector has each "WIRE_NAME = NUMBER" of the enumeration, but for its count; returns how many there are. */
-static uint32_t compare(const char *format, const char *enumeration, const char *dissector,
-			const char *table)
+static uint32_t compare(const char *format, const char *enumeration, const char *prefix,
+			const char *dissector, const char *table)
 {
 	const char *at = strstr(format, enumeration);
 	const char *end = at ? strstr(at, "\n};") : NULL;
@@ -36,7 +37,7 @@ static uint32_t compare(const char *format, const char *enumeration, const char 
 
 	CU_ASSERT_FATAL(end != NULL && names != NULL);
 	while ((at = strstr(at, "\n\tWIRE_")) && at < end) {
-		at += strlen("\n\tWIRE_");
+		at += strlen("\n\t") + strlen(prefix);
 		if (sscanf(at, "%31[A-Z_] = %d", name, &number) != 2 || strstr(name, "_COUNT"))
 			continue;
 		snprintf(entry, sizeof(entry), "[%d] = \"%s\"", number, name);
@@ -52,14 +53,20 @@ static uint32_t compare(const char *format, const char *enumeration, const char 
 static void the_dissector_knows_every_name_of_the_protocol(void)
 {
 	char *format = load("dataplane/wire/wire_format.h");
+	char *copy = load("dataplane/wire/wire_copy.h");
 	char *dissector = load("scripts/monitoring/godwit.lua");
 
-	CU_ASSERT(compare(format, "enum wire_kind {", dissector, "local KINDS = {") >=
+	CU_ASSERT(compare(format, "enum wire_kind {", "WIRE_", dissector, "local KINDS = {") >=
 		  WIRE_GOODBYE);
-	CU_ASSERT_EQUAL(compare(format, "enum wire_opcode {", dissector, "local OPCODES = {"),
-			WIRE_OPCODE_COUNT - 1);
-	CU_ASSERT_EQUAL(compare(format, "enum wire_status {", dissector, "local STATUSES = {"),
-			WIRE_STATUS_COUNT);
+	CU_ASSERT_EQUAL(
+		compare(format, "enum wire_opcode {", "WIRE_", dissector, "local OPCODES = {"),
+		WIRE_OPCODE_COUNT - 1);
+	CU_ASSERT_EQUAL(
+		compare(format, "enum wire_status {", "WIRE_", dissector, "local STATUSES = {"),
+		WIRE_STATUS_COUNT);
+	CU_ASSERT(compare(copy, "enum wire_copy_kind {", "WIRE_COPY_", dissector,
+			  "local RECORDS = {") >= WIRE_COPY_DATABASE_FLUSH);
+	free(copy);
 	free(format);
 	free(dissector);
 }
