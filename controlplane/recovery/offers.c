@@ -21,10 +21,11 @@
 #include "storage/version.h"
 
 /* These are the pauses between two rounds of asking members for their offers. The short one applies
- * while a partition or a leave waits for the answers. The long one applies while only the next save
- * can use them.
+ * while a partition waits for the answers. A leave asks less often, because it lasts for seconds
+ * and each answer is a whole state. The long one applies while only the next save can use them.
  */
 #define URGENT_ASK_MS 200u
+#define LEAVE_ASK_MS 500u
 #define ASK_MS 2000u
 /* One round asks at most this many members. */
 #define ASK_COUNT_MAX 16u
@@ -584,7 +585,7 @@ void recovery_tick_offers(struct cluster *cluster)
 	if (cluster_now(cluster) < offers->asked_ms + URGENT_ASK_MS)
 		return;
 	is_vacant = recovery_find_untold(cluster) && has_partition_to_recover(cluster);
-	if (cluster_now(cluster) < offers->asked_ms + ASK_MS && !is_drained &&
+	if (cluster_now(cluster) < offers->asked_ms + (is_drained ? LEAVE_ASK_MS : ASK_MS) &&
 	    !awaits_any_member(cluster, is_vacant))
 		return;
 	offers->asked_ms = cluster_now(cluster);
