@@ -59,27 +59,41 @@ unpack_members() {
 	local i
 	for i in 1 2 3; do
 		install -m 600 "$1/n$i.snapshot" "$WORK"
+		[ ! -e "$1/n$i.snapshot.kept" ] || install -m 600 "$1/n$i.snapshot.kept" "$WORK"
 		python3 "$TOP/tests/surface/unpack_votes.py" "$1/n$i.snapshot.votes.gz" "$WORK/n$i.snapshot.votes"
 	done
 }
 
 # Every release since 0.4.0 has stored these hashes.
 expect_hashes() {
-	expect_equal "fields" "$(in_net a redis-cli --csv hgetall hash)" '"name","value","empty","","\xff\x00","\x00\xfe"'
-	expect_equal "a large field" "$(in_net a redis-cli hget large-hash first)" "$(seq -s , 2500)"
-	expect_equal "a field in another database" "$(in_net a redis-cli -n 3 hget hash database)" 3
+	expect_equal "fields" "$(redis --csv hgetall hash)" '"name","value","empty","","\xff\x00","\x00\xfe"'
+	expect_equal "a large field" "$(redis hget large-hash first)" "$(seq -s , 2500)"
+	expect_equal "a field in another database" "$(redis -n 3 hget hash database)" 3
 }
 
 test_stored_backups_are_restored_whole() {
 	local backup
 	three_members
 	order rebalance --by count
-	for backup in "$TOP"/tests/surface/*/items.backup; do
+	for backup in "$TOP"/tests/surface/*/{,init/}items.backup; do
 		ctl a backup check "$backup" >"$WORK/output"
 		ctl a restore "$backup" >"$WORK/output" 2>&1
 		stored_contents | diff "${backup%/*}/contents.txt" - || fail "the cluster differs from the one that wrote $backup"
 		expect_hashes
 		send POST flush
+	done
+}
+
+# expect_opened_whole FOLDER: the three members have started from its files. They are killed afterwards.
+expect_opened_whole() {
+	local i
+	stored_contents | diff "$1/contents.txt" - || fail "the cluster differs from the one that wrote $1"
+	[ "${1##*/}" = 0.3.0 ] || expect_hashes
+	for i in 1 2 3; do
+		! logged a/$i 'its votes\|as a new member' || fail "n$i has discarded votes"
+		! logged a/$i 'the file of its copies is damaged' || fail "n$i has not read all its kept copies"
+		[ ! -e "$1/n$i.snapshot.kept" ] || logged a/$i 'read the copies of its last stop.* records=[1-9]' || fail "n$i has read no kept copy"
+		node_kill a/$i
 	done
 }
 
@@ -93,12 +107,22 @@ test_stored_snapshots_and_votes_open_whole() {
 		done
 		wait_until 30 has_all_backups
 		wait_until 30 is_well a
-		stored_contents | diff "$release/contents.txt" - || fail "the cluster differs from the one that wrote $release"
-		[ "${release##*/}" = 0.3.0 ] || expect_hashes
-		for i in 1 2 3; do
-			! logged a/$i 'its votes\|as a new member' || fail "n$i has discarded votes"
-			node_kill a/$i
-		done
+		expect_opened_whole "$release"
+	done
+}
+
+# The stored certificates would expire, so they are signed again with today's date.
+test_a_stored_cluster_of_init_starts_with_its_slots_and_kept_copies() {
+	local folder
+	net_create a
+	for folder in "$TOP"/tests/surface/*/init; do
+		install -D -m 600 -t "$WORK/init" "$folder"/{godwitd.yaml,users,*.key,*.secret}
+		openssl x509 -in "$folder/ca.pem" -key "$folder/ca.key" -days 365 -out "$WORK/init/ca.pem"
+		openssl x509 -in "$folder/node.pem" -CA "$WORK/init/ca.pem" -CAkey "$folder/ca.key" -days 365 -out "$WORK/init/node.pem"
+		unpack_members "$folder"
+		members_of_init
+		expect_equal "a read of a cluster client" "$(redis -c -p 7380 get key-7)" value-7
+		expect_opened_whole "$folder"
 	done
 }
 

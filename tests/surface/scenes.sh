@@ -131,6 +131,28 @@ play_login() {
 	look login-replies
 }
 
+# redis [ARGUMENT...]: runs redis-cli at n1. After members_of_init, it logs in as the user app.
+REDIS_LOGIN=()
+redis() {
+	in_net a redis-cli "${REDIS_LOGIN[@]}" "$@"
+}
+
+# members_of_init: starts three nodes on the files that `godwitctl init` has written to $WORK/init, and logs in. They have slots and two copies.
+members_of_init() {
+	# shellcheck disable=SC2034 # node_launch reads it
+	local i NODE_DEFAULTS=()
+	for i in 1 2 3; do
+		sed "s,/etc/godwit,$WORK/init,; s,/var/lib/godwit/,$WORK/n$i.,; s,\"\*:,\"127.0.0.$i:," "$WORK/init/godwitd.yaml" >"$WORK/n$i.yaml"
+		node_launch a/$i --config "$WORK/n$i.yaml" --set node.name=n$i --set data.address=127.0.0.$i/8 --set storage.memory=128M \
+			--set storage.partitions=8
+	done
+	export GODWIT_ADMIN=127.0.0.1:7781 GODWIT_CA_FILE=$WORK/init/ca.pem GODWIT_TOKEN_FILE=$WORK/init/admin.secret
+	REDIS_LOGIN=(-p 6380 --tls --cacert "$GODWIT_CA_FILE" --no-auth-warning --user app --pass "$(cat "$WORK/init/app.secret")")
+	wait_until "$READY_S_MAX" node_is_ready a/1
+	wait_until 60 has_all_backups
+	wait_until 60 write_to "$WORK/check.log" ctl a cluster check --strict
+}
+
 # stored_contents: prints what a cluster must still have when it starts from its files. An era ends when most votes are lost.
 # A time of expiry is rounded to about three hours, because it passes through several clocks.
 stored_contents() {
