@@ -10,7 +10,7 @@
 #include "tests/simulation/quiet_scenes.h"
 
 #define NODES 3u
-#define THREE_NODES .node_count = NODES, .worker_count = 2, .has_trials = true
+#define THREE_NODES .node_count = NODES, .worker_count = 2
 #define P 2u
 #define KEYS 3000u
 #define VALUE_SIZE 200u

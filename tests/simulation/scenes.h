@@ -38,4 +38,9 @@ static inline bool are_all_copied(const struct sim *sim)
 	return true;
 }
 
+static inline bool has_a_node_left(struct sim *sim)
+{
+	return sim->result->counts.departures > 0;
+}
+
 #endif

@@ -217,7 +217,7 @@ void sick_node_choose(struct sim_options *options)
 
 	options->script = &script;
 	options->faults = SIM_FAULT_SICK;
-	options->is_every_fault = options->has_trials = options->is_auto = true;
+	options->is_every_fault = options->is_auto = true;
 	options->copies = options->copies == 3 ? 3 : 2;
 	options->node_count =
 		options->node_count ?: 3 + (uint32_t)(options->seed / SICK_NODE_COUNT % 3);

@@ -17,7 +17,7 @@ uint32_t sim_away_ms(const struct sim *sim)
 
 	if (sim->options.away_ms != 0)
 		return sim->options.away_ms;
-	if (sim->options.script || !sim->options.has_trials)
+	if (sim->options.script)
 		return NODE_AWAY_AUTO;
 	return drawn[sim->options.seed / 4 % RTE_DIM(drawn)];
 }

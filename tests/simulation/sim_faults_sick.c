@@ -35,7 +35,7 @@ bool sim_act_sick(struct sim *sim)
 	const uint32_t node = sim_any_node(sim);
 	const uint32_t duration_us = 6 * SECOND_US + sim_below(sim, 12 * SECOND_US);
 
-	if (!sim->options.has_trials || sim->result->counts.faults[SIM_FAULT_NUMBER_SICK] > 0)
+	if (sim->result->counts.faults[SIM_FAULT_NUMBER_SICK] > 0)
 		return false;
 	sim_make_sick(sim, node, (enum sim_sickness_kind)sim_below(sim, SIM_SICKNESS_COUNT));
 	if (sim_below(sim, 2))

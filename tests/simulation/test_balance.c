@@ -31,15 +31,6 @@ static void faults_during_moves_by_load_lose_nothing(void)
 	CU_ASSERT(made > 24 && made < planned);
 }
 
-/* A rebalance is asked of all nodes but one, and then a node leaves. */
-static void a_seed_that_has_failed(void)
-{
-	struct sim_options options = { .seed = 42000095, .copies = 2, .faults = SIM_FAULT_ALL };
-
-	sim_balance_choose(&options);
-	run(&options);
-}
-
 /* ---- scenes: the defaults, and each node has its share by count at first ---- */
 
 struct scene {
@@ -486,10 +477,30 @@ static void moves_by_load_give_way(void)
 	CU_ASSERT_EQUAL(play(cancel_meanwhile, options).load_moves, 0);
 }
 
+/* Moves by load have shifted the shares. A rebalance is asked of all nodes but one, and then a node leaves. */
+static void leave_after_a_partial_request(struct sim_load *load, struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	sim_load_skew(load, sim, 1, 0.9);
+	wait_s(sim, 30);
+	CU_ASSERT(sim->result->counts.load_moves > 0);
+	for (uint32_t i = 1; i < sim->node_count; i++)
+		sim_node_rebalance(sim->servers[i].node, sim->now_us);
+	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[1].node, sim->now_us, true, error), 0);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, has_a_node_left));
+}
+
+static void a_node_leaves_although_one_has_missed_a_request(void)
+{
+	play(leave_after_a_partial_request, stage(4, 16, 2));
+}
+
 static void repair_first(struct sim_load *load, struct sim *sim)
 {
 	struct sim_node *owner = sim->servers[0].node;
 
+	CU_ASSERT_EQUAL(sim_count_copies(sim, 0), 1);
 	slow_down(sim);
 	CU_ASSERT_EQUAL(placement_set_copies(owner->cluster, 2, (char[CLUSTER_ERROR_SIZE]){ 0 }),
 			0);
@@ -512,7 +523,6 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(faults_during_moves_by_load_lose_nothing),
-		UNIT_TEST(a_seed_that_has_failed),
 		UNIT_TEST(sixteen_nodes_follow_a_zipf_load),
 		UNIT_TEST(a_load_that_is_even_or_flickers_moves_nothing),
 		UNIT_TEST(one_hot_key_is_named_and_moves_nothing),
@@ -522,6 +532,7 @@ int main(void)
 		UNIT_TEST(the_limit_of_an_hour_outlasts_the_planner),
 		UNIT_TEST(a_restart_or_join_undoes_no_move_but_an_operator_can),
 		UNIT_TEST(moves_by_load_give_way),
+		UNIT_TEST(a_node_leaves_although_one_has_missed_a_request),
 		UNIT_TEST(missing_copies_are_made_first),
 		{ 0 },
 	};

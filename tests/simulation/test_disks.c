@@ -43,29 +43,27 @@ static void a_broken_node_costs_nothing_with_or_without_its_disk(void)
 	}
 }
 
-/* The only other file names no cluster; a member that was given up is back when the vote ends; two
- * instances start from one file with a clock that was set back; two nodes that started together
- * take the same epoch.
- */
-static void seeds_that_have_failed(void)
+/* Runs seeds with all faults until so many of them have taken a partition from a file. */
+static void restore_under_all_faults(uint32_t copies, uint32_t count)
 {
-	static const uint64_t seeds[] = { 4100476, 4100996, 4200258, 14312044 };
+	for (uint64_t seed = 1; seed <= 100 && count > 0; seed++) {
+		const struct sim_options options = { .seed = seed,
+						     .copies = copies,
+						     .faults = SIM_FAULT_ALL };
 
-	for (uint32_t i = 0; i < RTE_DIM(seeds); i++)
-		run(&(struct sim_options){
-			.seed = seeds[i], .copies = 3, .faults = SIM_FAULT_ALL });
+		count -= run(&options).restored > 0;
+	}
+	CU_ASSERT_EQUAL(count, 0);
 }
 
-/* A node that was cut off is asked to remove the last copy; a node dies soon after it has told of a loss; a node is stopped before it
- * has taken a partition from an older file; a move replaces a backup, and all who know that crash.
- */
-static void seeds_that_have_failed_with_two_copies(void)
+static void three_copies_are_restored_under_all_faults(void)
 {
-	static const uint64_t seeds[] = { 9508425, 9520865, 9525114, 12203882, 14203898 };
+	restore_under_all_faults(3, 1);
+}
 
-	for (uint32_t i = 0; i < RTE_DIM(seeds); i++)
-		run(&(struct sim_options){
-			.seed = seeds[i], .copies = 2, .faults = SIM_FAULT_ALL });
+static void two_copies_are_restored_under_all_faults(void)
+{
+	restore_under_all_faults(2, 5);
 }
 
 /* ---- scripts: node 0 owns all partitions at first ---- */
@@ -703,8 +701,8 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(files_count_and_losses_are_told),
 		UNIT_TEST(a_broken_node_costs_nothing_with_or_without_its_disk),
-		UNIT_TEST(seeds_that_have_failed),
-		UNIT_TEST(seeds_that_have_failed_with_two_copies),
+		UNIT_TEST(three_copies_are_restored_under_all_faults),
+		UNIT_TEST(two_copies_are_restored_under_all_faults),
 		UNIT_TEST(the_first_write_after_a_save_is_told_as_lost),
 		UNIT_TEST(a_failover_that_all_have_forgotten_is_told),
 		UNIT_TEST(a_cluster_that_is_stopped_tells_no_loss),

@@ -20,7 +20,7 @@ static void a_fault_at_any_step_has_its_defined_end(void)
 	uint64_t count = getenv("ALL_SEEDS") ? 500 : 124;
 
 	for (uint64_t seed = 1; seed <= count; seed++) {
-		struct sim_options options = { .seed = seed, .has_trials = true };
+		struct sim_options options = { .seed = seed };
 		struct sim_result result;
 
 		target_failpoint_choose(&options);

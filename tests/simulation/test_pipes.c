@@ -311,7 +311,6 @@ static void an_owner_sends_only_its_share_of_a_nodes_pipes(void)
 				   .copies = 2,
 				   .node_count = 5,
 				   .partition_count = 64,
-				   .has_trials = true,
 				   .script = &script });
 	CU_ASSERT_EQUAL(most, 32);
 }

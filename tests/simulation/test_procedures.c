@@ -8,6 +8,7 @@
 #include "tests/simulation/cluster_scenes.h"
 #include "tests/simulation/disk_scenes.h"
 #include "tests/simulation/procedures.h"
+#include "tests/simulation/sim_clones.h"
 
 #define WITH_DISKS .faults = SIM_FAULT_SNAPSHOT, .is_every_fault = true
 #define STORE_OF(count) .node_count = (count), .copies = 2, .is_auto = true, .partition_count = 16
@@ -41,26 +42,34 @@ static uint32_t count_voters(const struct sim *sim)
 	return cluster_raft(cluster_at(sim, 0))->saved.base.voters.count;
 }
 
-static void try_seed(uint64_t seed)
-{
-	struct sim_options options = { .seed = seed };
-
-	procedures_choose(&options);
-	run(&options);
-}
-
 static void try_rounds(enum procedure procedure, enum procedure_fault fault, uint64_t rounds)
 {
-	for (uint64_t round = 1; round <= rounds; round++)
-		try_seed(procedures_seed(procedure, fault, round));
+	for (uint64_t round = 1; round <= rounds; round++) {
+		struct sim_options options = { .seed = procedures_seed(procedure, fault, round) };
+
+		procedures_choose(&options);
+		run(&options);
+	}
 }
 
 /* ---- stops ---- */
 
-/* In this seed two of five voters stop, and a third one crashes. test_voter_choice.c has the exact moment of the decision. */
-static void the_leader_does_not_rely_on_stopping_voters(void)
+/* Two of five voters stop, and a third one crashes. test_voter_choice.c has the exact moment of the decision. */
+SCENE(the_leader_does_not_rely_on_stopping_voters, STORE_OF(5), WITH_DISKS)
 {
-	try_seed(650019713);
+	begin(sim);
+	sim->forgives_nothing = true;
+	CU_ASSERT_EQUAL(count_voters(sim), 5);
+	stop(sim, 3, HANDOVER_MS);
+	stop(sim, 4, HANDOVER_MS);
+	sim_run_for(sim, 30 * MS, NULL);
+	sim_crash_node(sim, 2);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	sim_restart_node(sim, 2);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	for (uint32_t i = 0; i < 5; i++)
+		CU_ASSERT(i < 3 ? cluster_has_lease(cluster_at(sim, i)) : !sim->servers[i].node);
+	start_all(sim);
 }
 
 SCENE(a_crash_during_a_hand_over_stops_nothing, STORE_OF(3))
@@ -262,15 +271,43 @@ static void members_that_have_stood_still_admit_no_clone(void)
 	try_rounds(PROCEDURE_CLONE_IMAGES, PROCEDURE_PAUSE_OF_ALL, 4);
 }
 
-/* In this seed a member is replaced by its clone while it is cut off. Then the clones of the other members call it. */
-static void a_replaced_member_ends_before_it_admits_clones(void)
-{
-	try_seed(650000629);
-}
-
 static const struct member *node_2_at_node_0(const struct sim *sim)
 {
 	return membership_find(cluster_members(cluster_at(sim, 0)), sim_node_id(2));
+}
+
+static void run_with_clones(struct sim *sim, uint64_t duration_us)
+{
+	const uint64_t end_us = sim->now_us + duration_us;
+
+	while (sim->now_us < end_us && sim->history.violation.invariant == 0) {
+		sim_clones_run(sim);
+		sim_run_for(sim, 1, NULL);
+	}
+}
+
+/* Node 2 is replaced by its clone while it is cut off. Then a clone of node 0 asks it to be admitted. */
+SCENE(a_replaced_member_ends_before_it_admits_clones, STORE_OF(3), WITH_DISKS)
+{
+	const struct node_address elsewhere = node_address_ipv4(0x0a00c801, 7800);
+	struct node_instance caller = { .id = sim_node_id(0) };
+	struct sim_disk *copy = sim_disk_create(1, 0, 0);
+
+	begin(sim);
+	sim_disk_copy(copy, sim->servers[2].disk, true);
+	sim_cut_group_off(sim, 1u << 2);
+	sim_run_for(sim, 6 * SECOND_US, NULL);
+	sim_clones_start(sim, &sim->servers[2].node->options, copy, true);
+	run_with_clones(sim, 10 * SECOND_US);
+	CU_ASSERT(node_2_at_node_0(sim)->node.generation >
+		  cluster_self(cluster_at(sim, 2))->generation);
+	sim_mend(sim);
+	caller.generation = cluster_self(cluster_at(sim, 0))->generation + 1;
+	CU_ASSERT(old_state_is_namesake(cluster_at(sim, 2), caller, &elsewhere));
+	run_with_clones(sim, 300 * MS);
+	CU_ASSERT_PTR_NULL(sim->servers[2].node);
+	sim_clones_end();
+	sim_disk_destroy(copy);
 }
 
 static bool is_node_2_suspected(struct sim *sim)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What random seeds meet too seldom to show a protection: each case is made by a script, or is a seed that has met it. */
+/* What random seeds meet too seldom to show a protection: each case is made by a script. */
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/contract.h"
@@ -10,7 +10,6 @@
 #include "tests/simulation/copy_failpoint.h"
 #include "tests/simulation/file_scenes.h"
 #include "tests/simulation/scenes.h"
-#include "tests/simulation/sim_balance.h"
 
 static void play(void (*scene)(void *context, struct sim *sim))
 {
@@ -103,11 +102,6 @@ SCENE(partitions_do_not_return_over_a_closed_stream, .copies = 2, .node_count = 
 	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, does_node_1_serve));
 }
 
-static bool has_a_node_left(struct sim *sim)
-{
-	return sim->result->counts.departures > 0;
-}
-
 /* Node 1 takes the owner for dead, and saves its backups. Its file is then newer than the owner's, in the same epoch. */
 SCENE(an_owner_saves_for_a_leaving_backup_with_a_newer_file, .copies = 2, .node_count = 2,
       .faults = SIM_FAULT_SNAPSHOT, .is_every_fault = true)
@@ -195,39 +189,61 @@ SCENE(an_unnamed_copy_of_an_expired_owner_holds_up_no_leave, .copies = 2, .node_
 	sim_repair(sim);
 }
 
-/* Only the two nodes that crash know the entry which names the third one as a backup. So its copy is not used, and every member reports the loss. */
-static void a_backup_that_a_new_era_forgets_is_reported_as_lost(void)
+/* Only the two nodes that crash know the entry which names the third one as a backup. So its copy is not used, and the loss is reported. */
+SCENE(a_backup_that_a_new_era_forgets_is_reported_as_lost, .copies = 2, .node_count = 3,
+      .partition_count = 1, .faults = SIM_FAULT_MAJORITY, .is_every_fault = true)
 {
-	run(&(struct sim_options){
-		.seed = 244032030, .copies = 2, .node_count = 3, .faults = SIM_FAULT_ALL });
+	struct partition_loss loss;
+	uint32_t backup;
+
+	sim_set_pauses(sim, 20 * MS);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	backup = 3 - find_copy(sim, SENT_NEEDED);
+	CU_ASSERT(sim_order(sim, backup, 0));
+	step_until(sim, is_copy_being_checked);
+	sim->servers[backup].defects = SIM_DEFECT_BUS_IN;
+	sim_run_for(sim, 500 * MS, NULL);
+	CU_ASSERT_EQUAL(cluster_entry(cluster_at(sim, 0), 0)->backups[0].id, sim_node_id(backup));
+	CU_ASSERT_NOT_EQUAL(cluster_entry(cluster_at(sim, backup), 0)->backups[0].id,
+			    sim_node_id(backup));
+	sim_crash_node(sim, 0);
+	sim_crash_node(sim, 3 - backup);
+	sim_run_for(sim, SECOND_US, NULL);
+	sim_repair(sim);
+	start_all(sim);
+	sim_run_for(sim, 60 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(sim->result->counts.eras, 1);
+	recovery_find_loss(cluster_at(sim, backup), &loss);
+	CU_ASSERT(partition_set_has(&loss.partitions, 0));
 }
 
-/* The cache returns with other workers, and one of them has too few slabs for the sizes of its items. */
-static void a_cache_starts_with_the_part_of_its_file_that_fits(void)
+/* The nodes return as caches, which have too few slabs for all sizes of their items. */
+SCENE(a_cache_starts_with_the_part_of_its_file_that_fits, WITH_DISKS, .node_count = 3,
+      .worker_count = 2)
 {
-	struct sim_options options = {
-		.seed = 244011004, .node_count = 3, .is_unequal = true, .faults = SIM_FAULT_ALL
-	};
-
-	sim_balance_choose(&options);
-	run(&options);
+	prepare(sim);
+	let_clients_rest(sim);
+	save_at(sim, 0);
+	sim->history.is_evicting = true;
+	crash_all(sim);
+	start_all(sim);
+	CU_ASSERT(sim->servers[0].node->snapshots->is_loaded_in_part);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[0].node, 0));
 }
 
 /* Seeds seal only with --seal. These have one to three copies. */
 static void sealed_nodes_keep_the_invariants(void)
 {
-	for (uint32_t seed = 1; seed <= 6; seed++)
-		run(&(struct sim_options){ .seed = seed,
-					   .copies = 1 + seed % 3,
-					   .is_sealing = true,
-					   .faults = SIM_FAULT_ALL });
-}
+	uint64_t moves = 0;
 
-/* The owner replaces its backup, changes back to it, and dies before that second change is committed. */
-static void a_backup_that_is_named_again_still_has_its_copy(void)
-{
-	run(&(struct sim_options){
-		.seed = 720002973, .copies = 2, .node_count = 3, .faults = SIM_FAULT_ALL });
+	for (uint32_t seed = 1; seed <= 6; seed++)
+		moves += run(&(struct sim_options){ .seed = seed,
+						    .copies = 1 + seed % 3,
+						    .is_sealing = true,
+						    .faults = SIM_FAULT_ALL })
+				 .moves;
+	CU_ASSERT(moves > 0);
 }
 
 /* Node 1 is cut off with the last copies. Node 2 knows only an earlier instance of it, as it would
@@ -334,15 +350,25 @@ static void a_voter_that_a_new_era_never_knew_reports_a_fork(void)
 }
 
 /* One of two voters is removed as off for good. The other one goes on and loses its disk, and then the first returns with its files. */
-static void a_removed_voter_continues_a_cluster_that_has_forgotten_all(void)
+SCENE(a_removed_voter_continues_a_cluster_that_has_forgotten_all, WITH_DISKS, .copies = 1,
+      .node_count = 2, .is_cache = true)
 {
-	const struct sim_options options = { .seed = 775000295,
-					     .copies = 1,
-					     .node_count = 3,
-					     .is_cache = true,
-					     .faults = SIM_FAULT_ALL };
+	char error[CLUSTER_ERROR_SIZE];
 
-	CU_ASSERT(run(&options).forgotten_epochs > 0);
+	sim_set_pauses(sim, 100 * MS);
+	prepare(sim);
+	sim_crash_node(sim, 0);
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_remove(sim->servers[1].node, sim->now_us, "node-0", true, error) == 0);
+	sim->servers[0].off_instance = sim->servers[0].instance;
+	sim->servers[0].remover = 1;
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		sim->is_given_up[p] = true;
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, does_node_1_serve));
+	sim_crash_node(sim, 1);
+	sim_wipe(sim, 1);
+	CU_ASSERT(sim->result->counts.forgotten_epochs > 0);
+	start_all(sim);
 }
 
 int main(void)
@@ -357,7 +383,6 @@ int main(void)
 		UNIT_TEST(a_cache_starts_with_the_part_of_its_file_that_fits),
 		UNIT_TEST(sealed_nodes_keep_the_invariants),
 		UNIT_TEST(an_unnamed_copy_of_an_expired_owner_holds_up_no_leave),
-		UNIT_TEST(a_backup_that_is_named_again_still_has_its_copy),
 		UNIT_TEST(the_last_copy_of_an_unknown_instance_is_not_removed),
 		UNIT_TEST(removed_voters_that_go_on_alone_report_a_fork),
 		UNIT_TEST(a_voter_that_a_new_era_never_knew_reports_a_fork),

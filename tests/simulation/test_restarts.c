@@ -117,7 +117,7 @@ static void play(void (*scene)(struct sim *sim), struct sim_options options)
 {
 	options.seed = 1;
 	options.node_count = options.node_count ?: 4;
-	options.is_auto = options.has_trials = true;
+	options.is_auto = true;
 	options.script = &(struct sim_script){ .context = &(struct restart_scene){ .play = scene },
 					       .run = begin_scene,
 					       .watch = watch_copies,

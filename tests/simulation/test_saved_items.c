@@ -65,7 +65,6 @@ static void play(struct scene scene, uint32_t copies)
 
 	run(&(struct sim_options){
 		.seed = 7,
-		.has_trials = true,
 		.copies = copies,
 		.node_count = NODE_COUNT,
 		.partition_count = 8,

@@ -41,7 +41,7 @@ static void play(struct sim_options options, void (*scene)(struct sim *sim))
 	options.partition_count = 16;
 	options.worker_count = options.worker_count ?: 1;
 	options.faults |= SIM_FAULT_SICK;
-	options.is_every_fault = options.has_trials = options.is_auto = true;
+	options.is_every_fault = options.is_auto = true;
 	options.script = &(struct sim_script){ .context = &scene, .run = begin_scene };
 	run(&options);
 }
@@ -648,7 +648,7 @@ SCENE(a_last_copy_does_not_give_way, .copies = 2, .layout = &pair, .is_filling =
 static void old_copies_give_way_to_eviction(void)
 {
 	run(&(struct sim_options){
-		.seed = 884002551, .copies = 3, .faults = SIM_FAULT_ALL, .has_trials = true });
+		.seed = 884002551, .copies = 3, .faults = SIM_FAULT_ALL });
 }
 
 SCENE(an_old_copy_outlives_an_unfinished_new_one, .copies = 2, .layout = &pair)
