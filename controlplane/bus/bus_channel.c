@@ -155,11 +155,6 @@ bool bus_socket_is_short(int fd)
 	return size <= SHORT_SEGMENT_SIZE;
 }
 
-bool bus_channel_is_short(const struct bus_channel *channel)
-{
-	return bus_socket_is_short(channel->fd);
-}
-
 /* ---- the end ---- */
 
 static void set_stranger(struct bus_channel *channel, bool is_stranger)

@@ -53,9 +53,6 @@ int bus_channel_send(struct bus_channel *channel, const void *bytes, size_t size
 /* Bytes not yet given to the kernel. */
 size_t bus_channel_pending(const struct bus_channel *channel);
 
-/* Whether its TCP segments are short: see bus_transport_shorten(). */
-bool bus_channel_is_short(const struct bus_channel *channel);
-
 /* Other handlers from now on. */
 void bus_channel_set_handlers(struct bus_channel *channel,
 			      const struct bus_channel_handlers *handlers, void *context);
@@ -69,7 +66,7 @@ void bus_channel_close(struct bus_channel *channel);
  * channel until bus_transport_close_socket(). Returns -1 if bytes are left in either direction.
  */
 int bus_channel_detach(struct bus_channel *channel);
-/* As bus_channel_is_short(), for such a socket. */
+/* Whether such a socket's TCP segments are short: see bus_transport_shorten(). */
 bool bus_socket_is_short(int fd);
 
 /* ---- for the transport ---- */

@@ -13,7 +13,7 @@
  */
 struct cluster_observer {
 	void *context;
-	void (*instance_ended)(void *context, uint64_t id);
+	void (*instance_ended)(void *context);
 };
 
 /* There is one observer. */

@@ -109,7 +109,7 @@ static void act(struct cluster *cluster, const struct gossip_action *action)
 	case GOSSIP_MEMBER_CHANGED:
 		log_change(cluster, action);
 		if (action->after >= MEMBER_DEAD)
-			cluster_tell_instance_ended(cluster, action->id);
+			cluster_tell_instance_ended(cluster);
 		/* A member that has stopped without giving up its vote may have been the leader. The election then begins at once. */
 		if (action->after == MEMBER_LEFT && cluster_uses_table(cluster))
 			table_node_hear_end(cluster_table_node(cluster), cluster_now(cluster),
@@ -117,7 +117,7 @@ static void act(struct cluster *cluster, const struct gossip_action *action)
 		break;
 	case GOSSIP_MEMBER_RESTARTED:
 		log_restart(cluster, action);
-		cluster_tell_instance_ended(cluster, action->id);
+		cluster_tell_instance_ended(cluster);
 		break;
 	case GOSSIP_MAP_CHANGED:
 		break;

@@ -13,6 +13,7 @@
 #include "controlplane/migration/migrator_host.h"
 #include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
+#include "dataplane/core/core_counters.h"
 #include "dataplane/core/core_peer_link.h"
 #include "dataplane/dataplane_copies.h"
 #include "dataplane/inspect/inspect_memory.h"
@@ -111,8 +112,8 @@ static void add_silent(const struct health_watch *watch, const struct cluster *c
 		health->silent[health->silent_count++] = id;
 }
 
-/* Also counts a member as silent if a replication stream waits for it. A member of release 0.4.0
- * takes only small PINGs, which do not reveal a path that loses large frames.
+/* Also counts a member as silent if a replication stream waits for it. A path can carry
+ * the probes and still lose the frames of a stream.
  */
 static void look_at_streams(const struct health_watch *watch, const struct health_source *source,
 			    struct node_health *health)

@@ -69,8 +69,7 @@ static enum peer_symptom find_symptom(const struct cluster *cluster,
 	enum peer_symptom earlier;
 	struct peer_path *path;
 
-	if (!member || !member_may_serve_again(member) ||
-	    !(member->node.features & WIRE_FEATURE_TRIALS))
+	if (!member || !member_may_serve_again(member))
 		return PEER_SOUND;
 	earlier = node_symptom_towards(self, &member->node);
 	path = dataplane_peer_path(dataplane, node_address_alias(&member->node.data),
@@ -155,8 +154,7 @@ static void collect_paths(const struct cluster *cluster, const enum peer_symptom
 }
 
 /* Whether the others can take writes without this node. If too many are sick for that, those with
- * the lowest ids return. A member of release 0.4.0 would neither take this node's partitions over
- * nor stop giving it new ones.
+ * the lowest ids return.
  */
 static bool is_dispensable(const struct cluster *cluster)
 {
@@ -168,8 +166,6 @@ static bool is_dispensable(const struct cluster *cluster)
 
 		if (!member_may_run(cluster, member))
 			continue;
-		if (!(member->node.features & WIRE_FEATURE_TRIALS))
-			return false;
 		takers += member_may_get_copy(cluster, member) ||
 			  (self->health.is_sick && member_is_taker(member) &&
 			   member->node.id < self->id);

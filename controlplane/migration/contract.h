@@ -3,8 +3,8 @@
  *
  * The files of this folder decide which move begins when, and at what pace. copies/ has the replica
  * manager, the machine that takes each partition through a move or a failover. sync/ scans a
- * partition, and sends its items in batches, on the threads of movers.h. window/ does that for
- * members of release 0.4.0. New writes travel by dataplane/replication/.
+ * partition, and sends its items in batches, on the threads of movers.h. New writes travel by
+ * dataplane/replication/.
  *
  * Other folders may include this header, or those that it includes. Only the control thread calls
  * them, unless a header says otherwise.
@@ -26,7 +26,6 @@
 #include "controlplane/migration/rebalance_driver.h"
 #include "controlplane/migration/sync/migration.h"
 #include "controlplane/migration/sync/sync_record.h"
-#include "controlplane/migration/window/sync_links.h"
 #include "controlplane/migration/sync/sync_sizes.h"
 #include "controlplane/migration/sync_trials.h"
 

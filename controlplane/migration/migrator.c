@@ -6,8 +6,7 @@
 #include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/migrator_state.h"
-#include "controlplane/migration/sync/pipe_sync.h"
-#include "controlplane/migration/window/window_sync.h"
+#include "controlplane/migration/sync/full_sync.h"
 
 /* ---- this node and the others ---- */
 
@@ -40,11 +39,10 @@ static enum trial_result try_pipe(void *context, uint64_t node)
 	return sync_trials_ask(&((struct migrator *)context)->trials, node);
 }
 
-static void on_life_ended(void *context, uint64_t id)
+static void on_life_ended(void *context)
 {
 	struct migrator *migrator = context;
 
-	migrator->options.host.reset(migrator->options.host.context, id);
 	manager_hurry(migrator->manager);
 }
 
@@ -60,22 +58,7 @@ struct pipe *migrator_accept_pipe(struct migrator *migrator, uint64_t sender, co
 		return NULL;
 	}
 	return read.copy == SYNC_TRIAL_COPY ? sync_trials_accept(&migrator->trials, sender, &read)
-					    : pipe_sync_accept(&migrator->syncs, sender, &read);
-}
-
-void migrator_take_frame(struct migrator *migrator, uint64_t sender, const uint8_t *bytes,
-			 size_t size)
-{
-	/* The end of the channel tells the sender that a frame is lost. */
-	if (!full_syncs_take_frame(&migrator->syncs, sender, bytes, size))
-		migrator->options.host.reset(migrator->options.host.context, sender);
-	wake(migrator);
-}
-
-void migrator_connected(struct migrator *migrator, uint64_t node)
-{
-	full_syncs_connected(&migrator->syncs, node);
-	wake(migrator);
+					    : full_sync_accept(&migrator->syncs, sender, &read);
 }
 
 /* ---- life ---- */
@@ -109,12 +92,8 @@ int migrator_create(struct migrator **migrator, const struct migrator_options *o
 	new->held = cluster_held(options->cluster);
 	new->syncs = (struct full_syncs){ .options = &new->options.migration,
 					  .dataplane = options->dataplane,
-					  .reader = options->reader,
 					  .world = options->world,
-					  .pipes = &new->options.pipes,
-					  .send = options->host.send,
-					  .is_backlogged = options->host.is_backlogged,
-					  .context = options->host.context };
+					  .pipes = &new->options.pipes };
 	new->trials.cluster = options->cluster;
 	new->trials.syncs = &new->syncs;
 	copy_budget_init(&new->budget, options->migration.cpu_permille, migrator_now(new));

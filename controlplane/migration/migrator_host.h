@@ -16,26 +16,19 @@
 #include "controlplane/util/world.h"
 #include "dataplane/dataplane.h"
 
-/* How frames travel, and who calls migrator_run(): the daemon, or a simulated node. None of them calls the migrator. */
+/* Who calls migrator_run(): the daemon, or a simulated node. None of them calls the migrator. */
 struct migrator_host {
 	void *context;
-	/* A frame for 'node', copied. It may get lost; migrator_connected() says that this may have happened. */
-	void (*send)(void *context, uint64_t node, const uint8_t *bytes, size_t size);
-	/* The channels to 'node' are to end: it is dead, lives anew, or a frame was damaged. */
-	void (*reset)(void *context, uint64_t node);
 	/* A turn is over: migrator_wait_us() may be less than it was. */
 	void (*wake)(void *context);
 	/* What the node's threads have to do, and how they fare; NULL = nobody ever asks anything of this node. */
 	void (*load)(void *context, struct copy_load *load);
-	/* Whether enough frames wait to keep the link to 'node' busy. More would only delay the ACKs behind them. It may be NULL. */
-	bool (*is_backlogged)(void *context, uint64_t node);
 };
 
 struct migrator_options {
 	struct cluster
 		*cluster; /* outlives the migrator; takes no step without it once it is started */
 	struct dataplane *dataplane;
-	struct reader *reader; /* of the thread that calls the migrator; offline between calls */
 	const struct world *world;
 	struct log *log;
 	uint32_t source_max;
@@ -65,12 +58,6 @@ bool migrator_keep_copy(struct migrator *migrator, uint32_t partition);
 struct pipe *migrator_accept_pipe(struct migrator *migrator, uint64_t sender, const uint8_t *ticket,
 				  size_t size);
 
-/* A frame (sync_frame.h) of 'sender', which is of release 0.4.0; 'bytes' live as long as the call. */
-void migrator_take_frame(struct migrator *migrator, uint64_t sender, const uint8_t *bytes,
-			 size_t size);
-/* Frames to 'node' travel (again); those sent before may be lost. */
-void migrator_connected(struct migrator *migrator, uint64_t node);
-
 /* Does what is due: timers, and a slice of what is under way in the data plane. Called at least every MIGRATOR_TICK_MS, and when
  * migrator_wait_us() is over.
  */
@@ -78,11 +65,6 @@ void migrator_run(struct migrator *migrator);
 #define MIGRATOR_TICK_MS 100u
 /* Microseconds until then, 0 = at once, after what else there is to do. */
 uint64_t migrator_wait_us(const struct migrator *migrator);
-
-/* Whether the thread should offer its CPU to others between two batches: there are requests, none waits for a hand-over, and no node
- * that stops waits for the copy.
- */
-bool migrator_gives_way(const struct migrator *migrator);
 
 /* Jobs that have ended so far, well or not. */
 uint32_t migrator_ended(const struct migrator *migrator);

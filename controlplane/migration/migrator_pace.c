@@ -45,11 +45,6 @@ static bool has_time(const struct migrator *migrator)
 	return copy_budget_is_serving(&migrator->budget);
 }
 
-bool migrator_gives_way(const struct migrator *migrator)
-{
-	return has_time(migrator) && !manager_is_handing_over(migrator->manager);
-}
-
 /* Nothing is scanned while requests wait for a hand-over. A node that stops has no time for that. */
 static bool are_scans_paused(const struct migrator *migrator)
 {

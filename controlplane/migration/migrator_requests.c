@@ -7,7 +7,6 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/migrator_state.h"
-#include "controlplane/migration/window/window_sync.h"
 #include "controlplane/util/refusal.h"
 
 /* ---- import ---- */
@@ -186,9 +185,5 @@ bool migrator_has_unfenced_copy(const struct migrator *migrator, uint32_t partit
 
 void migrator_set_rate(struct migrator *migrator, uint64_t bytes_per_s)
 {
-	/* A new rate fills the token buckets, so repeating the same one would let more bytes through. */
-	if (migrator->options.migration.bytes_per_s == bytes_per_s)
-		return;
 	migrator->options.migration.bytes_per_s = bytes_per_s;
-	full_syncs_follow_rate(&migrator->syncs);
 }

@@ -201,8 +201,7 @@ static void collect_reported(const struct sync_trials *trials, bool is_reported[
 static bool may_try(const struct cluster *cluster, const struct member *member)
 {
 	return member_answers(cluster, member) &&
-	       nodes_are_linked(cluster_self(cluster), &member->node) &&
-	       (member->node.features & cluster_self(cluster)->features & WIRE_FEATURE_TRIALS);
+	       nodes_are_linked(cluster_self(cluster), &member->node);
 }
 
 /* ---- rounds ---- */

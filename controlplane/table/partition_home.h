@@ -6,8 +6,8 @@
  * a partition and a has its replica. c stops, so the entry becomes {a} and perhaps {a, b}. The home
  * stays {c, a} until the entry is that again, or until a plan chooses another place.
  *
- * A home binds nobody, and no command depends on it. So it does no harm that the table of a member
- * of release 0.4.0 has none. A partition without replicas gets none either. All functions are pure.
+ * A home binds nobody, and no command depends on it. So it does no harm that a table that release
+ * 0.4.0 has saved has none. A partition without replicas gets none either. All functions are pure.
  */
 #ifndef CONTROLPLANE_TABLE_PARTITION_HOME_H
 #define CONTROLPLANE_TABLE_PARTITION_HOME_H

@@ -31,8 +31,8 @@ struct resp_update {
 	/* The last round met a conflict, so the next one reserves the key. */
 	bool has_lost;
 	bool has_closed_sessions;
-	/* Rounds read and write the whole value, because working with a part of it has failed. */
-	bool moves_all;
+	/* Rounds read the whole value, because working with a part of it has failed. */
+	bool reads_all;
 	/* The update serves one task of a RENAME, which manages the reservation itself. */
 	bool is_renaming;
 	enum update_state state;

@@ -135,9 +135,7 @@ static bool end_reading(struct resp_update *update, uint8_t outcome, uint8_t sta
 	return go_to(update, UPDATE_RUN);
 }
 
-/* Copies the expiry from the owner's answer to the working copy. A member without
- * WIRE_FEATURE_DATES tells only how long the item has left.
- */
+/* Copies the expiry from the owner's answer to the working copy. */
 static void take_time(struct resp_update *update)
 {
 	const struct wire_reply_op *reply = &update->round.ttl.reply;
@@ -145,9 +143,7 @@ static void take_time(struct resp_update *update)
 
 	working->host = update->host;
 	working->ttl_ms = (int64_t)wire_get_u64(reply->value);
-	working->date_ms = reply->value_size == WIRE_TTL_AND_DATE_SIZE
-				   ? wire_get_u64(reply->value + sizeof(uint64_t))
-				   : resp_working_copy_date(working);
+	working->date_ms = wire_get_u64(reply->value + sizeof(uint64_t));
 }
 
 bool resp_update_read_key(struct resp_update *update)
@@ -188,7 +184,7 @@ bool resp_update_read_key(struct resp_update *update)
 	if (reply->status != PROXY_STATUS_IN_PARTS)
 		return end_reading(update, PROXY_ANSWERED, reply->status, reply->version);
 	resp_working_copy_descriptor(&round->working, descriptor, &round->wanted);
-	return descriptor.version == 0 || update->moves_all
+	return descriptor.version == 0 || update->reads_all
 		       ? resp_update_begin_parts(update, FRONT_VALUE_ALL)
 		       : end_reading(update, PROXY_ANSWERED, WIRE_OK, descriptor.version);
 }

@@ -117,7 +117,7 @@ static bool fetch_wanted(struct resp_update *update, uint32_t count, bool has_as
 {
 	/* The slot has kept changes while it waited for time, so only a new round can undo them. */
 	if (update->round.working.is_changed) {
-		update->moves_all = true;
+		update->reads_all = true;
 		return resp_round_end(update);
 	}
 	update->round.count = count;

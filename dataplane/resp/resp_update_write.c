@@ -14,7 +14,7 @@ static bool only_touches(const struct resp_update *update)
 {
 	const struct resp_working_copy *working = &update->round.working;
 
-	return !working->has_new_value && !update->moves_all &&
+	return !working->has_new_value &&
 	       (working->wanted || working->value.size > update->host->item_value_size_max);
 }
 
@@ -122,13 +122,6 @@ bool resp_update_end_writing(struct resp_update *update, uint8_t outcome, uint8_
 	front_count(&update->host->counters[DIALECT_RESP], RESP_COUNT_STEP_WRITES);
 	if (outcome != PROXY_ANSWERED)
 		return resp_round_finish(update, outcome, status);
-	/* An owner of release 0.4.0 refuses TOUCH with a version, so the next round writes the
-	 * whole value.
-	 */
-	if (status == WIRE_BAD_REQUEST && only_touches(update)) {
-		update->moves_all = true;
-		return resp_round_end(update);
-	}
 	if (status == WIRE_NOT_FOUND && update->round.is_blind)
 		status = WIRE_OK;
 	if (status == WIRE_NOT_FOUND || status == WIRE_EXISTS_ALREADY ||

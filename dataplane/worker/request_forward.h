@@ -39,7 +39,6 @@
 struct forward_target {
 	struct peer_address address;
 	uint32_t ownership; /* see FORWARD in wire_format.h */
-	bool takes_dates;
 };
 
 /* Whether requests can be forwarded to the node: there is a session with it, and it answers. */

@@ -4,8 +4,8 @@
 
 CONTAINERS := $(BUILD)/roots/containers
 BASE_ARCHIVE := $(CONTAINERS)/$(DEBIAN).tar
-# A Helm release of 0.3.0, which had the first chart, is upgraded through the last release.
-RELEASE_IMAGES := $(if $(HAS_RELEASE),$(patsubst %,$(CONTAINERS)/godwit-%.tar,d8efbfc8 $(RELEASE_COMMIT)))
+# A Helm release of 0.3.0, which had the first chart, is upgraded through each later release.
+RELEASE_IMAGES := $(if $(HAS_RELEASE),$(patsubst %,$(CONTAINERS)/godwit-%.tar,$(filter-out 772d6b6 8c8ce17f,$(EARLIER_RELEASE_COMMITS)) $(RELEASE_COMMIT)))
 
 # mmdebstrap copies this machine's name and resolver, which do not belong in an image.
 $(BASE_ARCHIVE):

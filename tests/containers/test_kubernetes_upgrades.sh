@@ -1,28 +1,34 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The chart in a real Kubernetes: upgrades from 0.3.0 through 0.4.0, upgrades that it refuses, and the procedures of docs/operations.md.
+# The chart in a real Kubernetes: upgrades from 0.3.0 through each later release, upgrades that it refuses, and the procedures of docs/operations.md.
 # shellcheck source=tests/containers/release_lib.sh
 . "$(dirname "$0")/release_lib.sh"
 enter_fence
 
-NEXT_COMMIT=73f9f0b0
+LATER_COMMITS=(73f9f0b0 75986da8)
 
-# import_image COMMIT VERSION: the repository is localhost/godwit-COMMIT.
+version_of() {
+	git -C "$TOP" show "$1:VERSION"
+}
+
+# import_image COMMIT: the repository is localhost/godwit-COMMIT, and the tag is its version.
 import_image() {
 	local image=localhost/godwit-$1 file=$BUILD/roots/containers/godwit-$1.tar
 	[ -f "$file" ] || skip "there is no $file: make container-test builds it, unless IMAGE_FILE is set"
 	ctr --namespace k8s.io images import "$file" >/dev/null
-	ctr --namespace k8s.io images tag --force "$image:latest" "$image:$2" >/dev/null
+	ctr --namespace k8s.io images tag --force "$image:latest" "$image:$(version_of "$1")" >/dev/null
 }
 
-# first_release_install [ARGUMENT...]: installs the chart and the image of 0.3.0. NEXT_CHART is the chart of 0.4.0.
+# first_release_install [ARGUMENT...]: installs the chart and the image of 0.3.0. Each later chart is then in $WORK/chart-COMMIT.
 first_release_install() {
+	local commit
 	use_first_chart
-	import_image "$FIRST_COMMIT" 0.3.0
-	import_image $NEXT_COMMIT 0.4.0
-	NEXT_CHART=$WORK/next-chart
-	mkdir "$NEXT_CHART"
-	git -C "$TOP" archive "$NEXT_COMMIT:scripts/container/chart" | tar -x -C "$NEXT_CHART"
+	import_image "$FIRST_COMMIT"
+	for commit in "${LATER_COMMITS[@]}"; do
+		import_image "$commit"
+		mkdir "$WORK/chart-$commit"
+		git -C "$TOP" archive "$commit:scripts/container/chart" | tar -x -C "$WORK/chart-$commit"
+	done
 	CHART=$FIRST_CHART release_install --set "image.repository=localhost/godwit-$FIRST_COMMIT" "$@"
 	expect_match "the program" "$(in_pod 0 godwitd --version)" "$FIRST_COMMIT"
 }
@@ -33,14 +39,16 @@ all_secrets() {
 
 # With --reuse-values, the templates get none of the newer values.
 test_a_release_of_the_first_chart_upgrades_in_place() {
-	local secrets
+	local secrets commit
 	first_release_install
 	secrets=$(all_secrets)
 	ledger_start_at_services
-	replace_all_pods helm upgrade godwit "$NEXT_CHART" --reuse-values --set image.repository=localhost/godwit-$NEXT_COMMIT
-	expect_match "the program" "$(in_pod 0 godwitd --version)" $NEXT_COMMIT
+	for commit in "${LATER_COMMITS[@]}"; do
+		replace_all_pods helm upgrade godwit "$WORK/chart-$commit" --reuse-values --set "image.repository=localhost/godwit-$commit"
+		expect_match "the program" "$(in_pod 0 godwitd --version)" "$commit"
+	done
 	replace_all_pods helm upgrade godwit "$CHART" --reuse-values --set image.repository=localhost/godwit
-	[[ $(in_pod 0 godwitd --version) != *$NEXT_COMMIT* ]] || fail "the pods have the old image"
+	[[ $(in_pod 0 godwitd --version) != *$commit* ]] || fail "the pods have the old image"
 	expect_equal "secrets" "$(all_secrets)" "$secrets"
 	expect_match "a script, as before" "$(redis-cli -h "$SERVICE" eval 'return 1' 1 key)" NOPERM
 	release_upgrade
@@ -51,14 +59,16 @@ test_a_release_of_the_first_chart_upgrades_in_place() {
 
 # Without volumes, only the hand-overs and the copies keep the items.
 test_a_secure_release_gets_the_new_chart_and_then_the_new_image() {
-	local secrets
+	local secrets commit
 	first_release_install "${SECURE[@]}" --set persistence.enabled=false --server-side=false
 	secrets=$(all_secrets)
 	secret_of godwit-tls ca.crt >"$WORK/ca.crt"
 	ledger_start_as_shop
 	replace_all_pods release_upgrade --set image.tag=0.3.0
 	expect_a_clean_record
-	replace_all_pods release_upgrade --set image.repository=localhost/godwit-$NEXT_COMMIT,image.tag=0.4.0
+	for commit in "${LATER_COMMITS[@]}"; do
+		replace_all_pods release_upgrade --set "image.repository=localhost/godwit-$commit,image.tag=$(version_of "$commit")"
+	done
 	replace_all_pods release_upgrade --set image.repository=localhost/godwit,image.tag=
 	expect_equal "secrets" "$(all_secrets)" "$secrets"
 	expect_no_loss

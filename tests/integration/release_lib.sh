@@ -7,6 +7,7 @@ LAST_RELEASE=$(sed -n 's/^RELEASE_COMMIT := //p' "$TOP/scripts/targets.mk")
 
 # use_release COMMIT: OLD_GODWITD is godwitd of that commit.
 use_release() {
+	[ "${SELECT:-}" != quick ] || fail "make test builds no earlier release: add this case to tests/integration/slow_cases"
 	git -C "$TOP" rev-parse -q --verify "$1^{commit}" >/dev/null 2>&1 || skip "this clone lacks commit $1: git fetch --unshallow"
 	OLD_GODWITD=$BUILD/releases/$1/godwitd
 	build_target "${OLD_GODWITD#"$TOP"/}"

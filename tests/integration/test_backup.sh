@@ -262,7 +262,7 @@ test_owners_send_their_items_if_their_certificate_has_only_a_name() {
 
 test_a_cluster_of_two_releases_is_backed_up_and_restored() {
 	local node
-	use_release 73f9f0b0
+	use_release "$LAST_RELEASE"
 	production_prepare
 	GODWITD=$OLD_GODWITD production_start a b c
 	wait_until 60 are_well a b c

@@ -45,14 +45,14 @@ test_values_stay_whole_with_one_percent_loss() {
 	calls a 127.0.0.1 loss
 }
 
-test_a_node_of_the_last_release_is_asked_in_the_same_way() {
-	use_release "$LAST_RELEASE"
+test_a_node_of_0_4_0_is_asked_in_the_same_way() {
+	use_release 73f9f0b0
 	GODWITD=$OLD_GODWITD node_on_sockets
 	calls a 127.0.0.1 eager guess direct corrected_dates
 }
 
-test_a_client_of_the_last_release_reads_past_the_descriptor() {
-	use_release "$LAST_RELEASE"
+test_a_client_of_0_4_0_reads_past_the_descriptor() {
+	use_release 73f9f0b0
 	node_on_sockets
 	head -c 100000 /dev/urandom >"$WORK/value"
 	in_net a "${OLD_GODWITD%d}ctl" --server 127.0.0.1 set k - <"$WORK/value" >"$WORK/output"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Nodes of this release meet nodes of the releases before the last one: 772d6b6 is 0.1.0, 8c8ce17f is 0.2.0, and d8efbfc8 is 0.3.0.
+# Nodes of this release meet nodes of the releases before the last one: 772d6b6 is 0.1.0, 8c8ce17f is 0.2.0, d8efbfc8 is 0.3.0,
+# and 73f9f0b0 is 0.4.0.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
@@ -13,16 +14,21 @@
 . "$(dirname "$0")/release_lib.sh"
 
 FIRST_ADVICE='runs release 0.1.0, .* upgrade every node to 0.2.0'
-LATE_ADVICE='runs release 0.3.0 or older, and all members run 0.4.0 or later: start it with their release'
+LATE_ADVICE='runs release 0.4.0 or older, and all members run 0.5.0 or later: start it with their release'
 
-test_a_node_of_the_first_release_cannot_join() {
-	use_release 772d6b6
+# cannot_join COMMIT
+cannot_join() {
+	use_release "$1"
 	cluster_net_create a b
 	cluster_found a
 	GODWITD=$OLD_GODWITD cluster_launch b
 	exits_with_advice b "$LATE_ADVICE"
 	expect_match "check" "$(ctl a cluster check 2>&1)" "b cannot join this cluster: b $LATE_ADVICE"
 	expect_equal "members" "$(states_at a)" "a=alive "
+}
+
+test_a_node_of_the_first_release_cannot_join() {
+	cannot_join 772d6b6
 }
 
 test_a_node_does_not_join_a_cluster_of_the_first_release() {
@@ -39,12 +45,7 @@ test_a_node_does_not_join_a_cluster_of_the_first_release() {
 SECOND_ADVICE='runs release 0.2.0, .* upgrade every node to 0.3.0'
 
 test_a_node_of_the_second_release_cannot_join() {
-	use_release 8c8ce17f
-	cluster_net_create a b
-	cluster_found a
-	GODWITD=$OLD_GODWITD cluster_launch b
-	exits_with_advice b "$LATE_ADVICE"
-	expect_equal "members" "$(states_at a)" "a=alive "
+	cannot_join 8c8ce17f
 }
 
 test_a_node_with_a_long_name_is_told_of_the_second_release() {
@@ -78,12 +79,15 @@ test_a_node_that_skips_a_release_exits_and_can_go_back() {
 # ---- running members of 0.3.0 ----
 
 test_a_node_of_the_third_release_cannot_join() {
-	use_release d8efbfc8
-	cluster_net_create a b
-	cluster_found a
-	GODWITD=$OLD_GODWITD cluster_launch b
-	exits_with_advice b "$LATE_ADVICE"
-	expect_equal "members" "$(states_at a)" "a=alive "
+	cannot_join d8efbfc8
+}
+
+# ---- running members of 0.4.0 ----
+
+FOURTH_ADVICE='runs release 0.4.0, .* upgrade every node to 0.5.0'
+
+test_a_node_of_the_fourth_release_cannot_join() {
+	cannot_join 73f9f0b0
 }
 
 # restart_with PROGRAM NODE...
@@ -96,19 +100,19 @@ restart_with() {
 	done
 }
 
-# Node a admits c once it runs 0.4.0, so c has to find out by itself that b is too old.
-test_the_third_release_is_refused_until_all_members_run_the_fourth() {
-	RELEASE=d8efbfc8 form_old
-	use_release 73f9f0b0
+# Node a admits c once it runs 0.5.0, so c has to find out by itself that b is too old.
+test_the_fourth_release_is_refused_until_all_members_run_the_fifth() {
+	RELEASE=73f9f0b0 form_old
+	use_release 75986da8
 	node_stop a
 	cluster_launch a "${COPIES[@]}"
-	exits_with_advice a "$THIRD_ADVICE"
+	exits_with_advice a "$FOURTH_ADVICE"
 	GODWITD=$OLD_GODWITD cluster_start a "${COPIES[@]}"
 	wait_until 40 are_well a b c
 	node_stop c
-	is_refused_twice c "b $THIRD_ADVICE"
+	is_refused_twice c "b $FOURTH_ADVICE"
 	HAS_DISKS='' cluster_launch c "${COPIES[@]}" --set cluster.join="$(control_address a):7800"
-	exits_with_advice c "b $THIRD_ADVICE"
+	exits_with_advice c "b $FOURTH_ADVICE"
 	check_items a 200
 	GODWITD=$OLD_GODWITD cluster_start c "${COPIES[@]}"
 	wait_until 40 are_well a b c

@@ -6,7 +6,7 @@
 #define TESTS_SIMULATION_MOVE_SCENES_H
 
 #include "controlplane/migration/migrator_state.h"
-#include "controlplane/migration/window/sync_batch.h"
+#include "controlplane/migration/sync/sync_record.h"
 #include "tests/simulation/quiet_scenes.h"
 
 #define NODES 3u
@@ -133,8 +133,7 @@ static inline struct migration_view view_at(struct sim *sim, uint32_t index)
 static inline void fill_keys(struct sim *sim, uint32_t count)
 {
 	for (uint32_t i = 0; i < NODES; i++) {
-		migrator_at(sim, i)->options.migration.batch_size = 2 * SYNC_BATCH_FRAME_SIZE_MIN;
-		migrator_at(sim, i)->options.migration.window = 4;
+		migrator_at(sim, i)->options.migration.batch_size = 2 * SIM_BATCH_SIZE;
 	}
 	items.writes_per_ms = 0;
 	items.written_us = sim->now_us;

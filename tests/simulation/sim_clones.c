@@ -95,12 +95,6 @@ static void send_answer(void *context, uint32_t from, const uint8_t *bytes, size
 		     DELAY_US, bytes, size);
 }
 
-static void drop_sync(void *context __rte_unused, uint32_t from __rte_unused,
-		      uint32_t to __rte_unused, const uint8_t *bytes __rte_unused,
-		      size_t size __rte_unused)
-{
-}
-
 static void drop_frame(void *context __rte_unused, uint32_t from __rte_unused,
 		       const uint8_t *frame __rte_unused, size_t size __rte_unused)
 {
@@ -226,9 +220,7 @@ void sim_clones_start(struct sim *sim, const struct sim_node_options *original,
 					       .gossip = send_gossip,
 					       .ask = send_ask,
 					       .answer = send_answer,
-					       .sync = drop_sync,
 					       .frame = drop_frame,
-					       .reset = ignore_event,
 					       .ended = note_end,
 					       .routed = ignore_routes,
 					       .claimed = ignore_event };

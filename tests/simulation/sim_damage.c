@@ -13,7 +13,6 @@
 /* One's complement checksums find any burst of up to 15 bits. */
 #define BURST_BITS_MAX 15u
 #define TRIES_MAX 16u
-#define MIGRATOR_COUNTERS_MAX 64u
 
 static uint32_t below(struct sim *sim, enum sim_fault_number fault, size_t bound)
 {
@@ -103,7 +102,7 @@ static bool corrupt(struct sim *sim, enum sim_event_kind kind, uint8_t *bytes, s
 
 bool sim_damage(struct sim *sim, enum sim_event_kind kind, uint8_t *bytes, size_t *size)
 {
-	uint32_t divisor = kind == EVENT_SYNC ? 4 : 1;
+	uint32_t divisor = kind == EVENT_PIPE ? 4 : 1;
 
 	if (is_chosen(sim, SIM_FAULT_NUMBER_TRUNCATE, divisor)) {
 		*size = 1 + below(sim, SIM_FAULT_NUMBER_TRUNCATE, *size - 1);
@@ -138,38 +137,4 @@ void sim_take_damaged_frame(struct sim *sim, const struct sim_event *event)
 		sim_history_violate(&sim->history, SIM_INVARIANT_REFUSAL,
 				    "node %u counts %" PRIu64 " drops for a damaged frame",
 				    event->node, count_drops(node) - drops);
-}
-
-static uint64_t count_malformed(const struct sim_node *node)
-{
-	const struct counter_table *table = &migrator_counter_table;
-	uint64_t values[MIGRATOR_COUNTERS_MAX];
-	uint32_t row = 0;
-
-	if (table->row_count > MIGRATOR_COUNTERS_MAX)
-		abort();
-	migrator_counters(node->migrator, values);
-	while (strcmp(table->rows[row].name, "migration_malformed") != 0)
-		row++;
-	return values[row];
-}
-
-void sim_take_damaged_sync(struct sim *sim, const struct sim_event *event)
-{
-	struct sim_node *node = sim_server_of(sim, event->node)->node;
-	uint64_t malformed = count_malformed(node);
-
-	sim->result->counts.damaged++;
-	if (event->is_damaged && below(sim, SIM_FAULT_NUMBER_CORRUPT, 2)) {
-		sim_tell(sim, "node %u refuses what node %u sends: the channel breaks", event->node,
-			 event->from);
-		sim_break(sim, event->from, event->node);
-		return;
-	}
-	sim_tell(sim, "node %u gets a frame of node %u that is %s", event->node, event->from,
-		 event->is_damaged ? "damaged" : "of an unknown kind");
-	sim_node_take_sync(node, sim->now_us, event->from, event->bytes, event->size);
-	if (count_malformed(node) != malformed + 1)
-		sim_history_violate(&sim->history, SIM_INVARIANT_REFUSAL,
-				    "node %u takes a damaged frame of a migration", event->node);
 }

@@ -258,62 +258,6 @@ uint64_t sim_channel_arrival(struct sim *sim, uint32_t from, uint32_t to, size_t
 	return RTE_MAX(arrives_us, sim_link_of(sim, from, to)->free_us);
 }
 
-static void send_sync(void *context, uint32_t from, uint32_t to, const uint8_t *bytes, size_t size)
-{
-	struct sim *sim = context;
-	struct link *link = sim_link_of(sim, from, to);
-	uint64_t arrives_us = sim->now_us + delay(sim);
-	struct sim_event event = { .kind = EVENT_SYNC,
-				   .node = to,
-				   .from = from,
-				   .number = link->connection,
-				   .instance = sim_server_of(sim, to)->instance };
-	size_t renewed_size;
-	uint8_t *damaged;
-
-	if (link->is_broken)
-		return;
-	if (sim_is_channel_cut(sim, from, to) || sim_is_too_long(sim, from, to, size)) {
-		link->is_broken = true;
-		sim_reconnect_later(sim, from, to);
-		return;
-	}
-	arrives_us += queue(sim, from, to, size);
-	if (arrives_us <= link->free_us)
-		arrives_us = link->free_us + 1;
-	link->free_us = arrives_us;
-	damaged = malloc(size + SIM_RENEWED_SIZE);
-	if (!damaged)
-		abort();
-	memcpy(damaged, bytes, size);
-	renewed_size = sim_renew_sync(sim, from, damaged, size, &event.is_unknown);
-	if (event.is_unknown) {
-		sim_push(sim, event, arrives_us - sim->now_us, damaged, renewed_size);
-		event.is_unknown = false;
-		memcpy(damaged, bytes, size);
-		renewed_size = size;
-	}
-	event.is_damaged = sim_damage(sim, EVENT_SYNC, damaged, &renewed_size);
-	sim_push(sim, event, arrives_us - sim->now_us, damaged, renewed_size);
-	free(damaged);
-}
-
-/* Ends the channel both ways, unless it has ended already. */
-static void reset(void *context, uint32_t from, uint32_t to)
-{
-	struct sim *sim = context;
-
-	for (uint32_t i = 0; i < 2; i++) {
-		uint32_t a = i ? from : to, b = i ? to : from;
-		struct link *link = sim_link_of(sim, a, b);
-
-		link->connection++;
-		if (!link->is_broken)
-			sim_reconnect_later(sim, a, b);
-		link->is_broken = true;
-	}
-}
-
 static bool is_arp(const uint8_t *frame)
 {
 	return wire_get_u16(frame + PACKET_AT_ETHERTYPE) == PACKET_ETHERTYPE_ARP;
@@ -359,9 +303,7 @@ struct sim_node_host sim_network_host(struct sim *sim)
 		.gossip = send_gossip,
 		.ask = send_ask,
 		.answer = send_answer,
-		.sync = send_sync,
 		.frame = send_frame,
-		.reset = reset,
 		.ended = sim_node_ended,
 		.routed = sim_check_routes,
 		.claimed = sim_note_takeover,
@@ -446,8 +388,6 @@ void sim_reconnect(struct sim *sim, const struct sim_event *event)
 	}
 	there->is_broken = false;
 	back->is_broken = false;
-	sim_node_connected(sim_server_of(sim, event->from)->node, sim->now_us, event->node);
-	sim_node_connected(sim_server_of(sim, event->node)->node, sim->now_us, event->from);
 	sim_turn_in(sim, event->from, 1);
 	sim_turn_in(sim, event->node, 1);
 }
@@ -465,26 +405,6 @@ void sim_take_answer(struct sim *sim, const struct sim_event *event)
 		sim_node_answered(node, sim->now_us, address, (enum sim_purpose)event->partition,
 				  (uint32_t)event->number, event->bytes, event->size);
 	check_state(sim, node, malformed);
-}
-
-void sim_take_sync(struct sim *sim, const struct sim_event *event)
-{
-	struct link *link = sim_link_of(sim, event->from, event->node);
-
-	if (event->number != link->connection)
-		return;
-	if (sim_is_channel_cut(sim, event->from, event->node)) {
-		link->connection++;
-		link->is_broken = true;
-		sim_reconnect_later(sim, event->from, event->node);
-		return;
-	}
-	sim_note_arrival(sim, event);
-	if (event->is_damaged || event->is_unknown)
-		sim_take_damaged_sync(sim, event);
-	else
-		sim_node_take_sync(sim_server_of(sim, event->node)->node, sim->now_us, event->from,
-				   event->bytes, event->size);
 }
 
 static bool is_frame_lost(struct sim *sim, uint32_t from, uint32_t to)

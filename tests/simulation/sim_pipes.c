@@ -118,7 +118,7 @@ static ssize_t write_end(void *context, const uint8_t *bytes, size_t size)
 	piece = post(end, bytes, size);
 	if (size > 1)
 		end->sim->result->counts.damaged +=
-			sim_damage(end->sim, EVENT_SYNC, piece->bytes, &piece->size);
+			sim_damage(end->sim, EVENT_PIPE, piece->bytes, &piece->size);
 	return (ssize_t)size;
 }
 

@@ -95,11 +95,6 @@ static void repeat(struct sim *sim)
 
 	if (!kept->bytes || !is_harmless(sim, kept))
 		return;
-	if (event.kind == EVENT_SYNC) {
-		if (sim_link_of(sim, event.from, event.node)->is_broken)
-			return;
-		event.number = sim_link_of(sim, event.from, event.node)->connection;
-	}
 	sim->result->counts.replayed++;
 	event.instance = 0;
 	event.is_replayed = true;

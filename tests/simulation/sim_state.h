@@ -17,7 +17,6 @@ enum sim_event_kind {
 	EVENT_ASK,
 	EVENT_ANSWER,
 	EVENT_UNANSWERED,
-	EVENT_SYNC,
 	EVENT_RECONNECT,
 	EVENT_FRAME,
 	EVENT_CLIENT_FRAME,
@@ -319,7 +318,6 @@ struct bus_keys sim_keys_at(uint32_t stage);
 void sim_take_gossip(struct sim *sim, const struct sim_event *event);
 void sim_ask(struct sim *sim, const struct sim_event *event);
 void sim_take_answer(struct sim *sim, const struct sim_event *event);
-void sim_take_sync(struct sim *sim, const struct sim_event *event);
 void sim_reconnect(struct sim *sim, const struct sim_event *event);
 
 bool sim_is_channel_cut(struct sim *sim, uint32_t from, uint32_t to);
@@ -340,26 +338,21 @@ bool sim_damage(struct sim *sim, enum sim_event_kind kind, uint8_t *bytes, size_
 
 /* Events whose bytes are damaged: exactly one refusal is counted. */
 void sim_take_damaged_frame(struct sim *sim, const struct sim_event *event);
-void sim_take_damaged_sync(struct sim *sim, const struct sim_event *event);
 
 /* ---- sim_replay.c ---- */
 
-/* A datagram or frame of a migration is about to arrive: it may be kept, and others of long ago may follow it. */
+/* A datagram is about to arrive: it may be kept, and others of long ago may follow it. */
 void sim_note_arrival(struct sim *sim, const struct sim_event *event);
 void sim_forget_arrivals(struct sim *sim);
 
 /* ---- sim_newer.c ---- */
 
 /* What a node of a later release makes of what it sends: it adds fields to each message in it, to its own record, too. Returns the
- * new size; gossip has room for a whole packet, a frame of a migration for SIM_RENEWED_SIZE more. With '*unknown_size' > 0 so many
- * bytes are a packet of a kind that must be refused, to be sent besides; when '*is_unknown' the frame is of such a kind, and is sent
- * besides the one given.
+ * new size; 'bytes' has room for a whole packet. With '*unknown_size' > 0 so many bytes are a packet of a kind that must be refused, to be
+ * sent besides.
  */
-#define SIM_RENEWED_SIZE 32u
 size_t sim_renew_gossip(struct sim *sim, uint32_t from, uint8_t *bytes, size_t size,
 			size_t *unknown_size);
-size_t sim_renew_sync(struct sim *sim, uint32_t from, uint8_t *bytes, size_t size,
-		      bool *is_unknown);
 /* A greeting, and the state behind it if there is one. */
 #define SIM_EXCHANGE_SIZE_MAX 65536u
 size_t sim_renew_exchange(struct sim *sim, uint32_t from, bool is_answer, const uint8_t *bytes,

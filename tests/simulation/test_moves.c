@@ -23,6 +23,25 @@ QUIET_SCENE(a_partition_moves_while_it_is_written, THREE_NODES)
 			counter_at(sim, 1, "migration_bytes_received"));
 }
 
+SCENE(the_source_answers_reads_while_it_copies, THREE_NODES, .partition_count = 1)
+{
+	struct core_counters before, after;
+
+	run_ms(sim, 1000);
+	migrator_set_rate(migrator_at(sim, 0), 100);
+	CU_ASSERT(sim_order(sim, 1, 0));
+	run_ms(sim, 200);
+	dataplane_counters(&data_at(sim, 0)->dataplane, &before);
+	run_ms(sim, 500);
+	dataplane_counters(&data_at(sim, 0)->dataplane, &after);
+	CU_ASSERT(counter_at(sim, 0, "migration_items_sent") > 0 && serves(sim, 0, 0));
+	CU_ASSERT(after.values[COUNT_OP_GET] > before.values[COUNT_OP_GET]);
+	CU_ASSERT_EQUAL(after.values[COUNT_REQUESTS_PARKED], before.values[COUNT_REQUESTS_PARKED]);
+	migrator_set_rate(migrator_at(sim, 0), 0);
+	run_ms(sim, 1000);
+	CU_ASSERT(serves(sim, 1, 0));
+}
+
 QUIET_SCENE(it_moves_on_and_back_and_loses_nothing, THREE_NODES)
 {
 	fill(sim);
@@ -179,22 +198,6 @@ QUIET_SCENE(the_list_follows_the_manager_without_a_run_of_the_migrator, THREE_NO
 	expect_owner(sim, 0, 1);
 }
 
-QUIET_SCENE(what_is_no_frame_is_counted, THREE_NODES)
-{
-	struct migrator *migrator = migrator_at(sim, 0);
-	uint8_t bytes[SYNC_ACK_FRAME_SIZE];
-	size_t size = sizeof(bytes);
-
-	sync_ack_encode(&(struct sync_ack){ .job = 0, .partition = P }, bytes);
-	migrator_take_frame(migrator, sim_node_id(1), bytes, size);
-	sync_ack_encode(&(struct sync_ack){ .job = 5, .partition = P }, bytes);
-	migrator_take_frame(migrator, sim_node_id(1), bytes, size - 1);
-	bytes[size - 1] ^= 1;
-	migrator_take_frame(migrator, sim_node_id(1), bytes, size);
-	CU_ASSERT_EQUAL(counter_at(sim, 0, "migration_malformed"), 3);
-	CU_ASSERT_TRUE(migrator_is_idle(migrator));
-}
-
 /* Its clock went back: it outbids its earlier instance when it joins. */
 QUIET_SCENE(a_later_generation_makes_new_machines, THREE_NODES)
 {
@@ -246,6 +249,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_partition_moves_while_it_is_written),
+		UNIT_TEST(the_source_answers_reads_while_it_copies),
 		UNIT_TEST(it_moves_on_and_back_and_loses_nothing),
 		UNIT_TEST(all_partitions_move_at_once_up_to_the_limit),
 		UNIT_TEST(what_cannot_be_is_refused_and_changes_nothing),
@@ -256,7 +260,6 @@ int main(void)
 		UNIT_TEST(a_third_node_waits_for_its_turn),
 		UNIT_TEST(a_node_that_stops_keeps_what_is_undecided),
 		UNIT_TEST(the_list_follows_the_manager_without_a_run_of_the_migrator),
-		UNIT_TEST(what_is_no_frame_is_counted),
 		UNIT_TEST(a_later_generation_makes_new_machines),
 		UNIT_TEST(each_phase_counts_once_for_a_move),
 		{ NULL, NULL },

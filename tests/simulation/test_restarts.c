@@ -217,7 +217,6 @@ RESTART_SCENE(nobody_is_awaited_below_the_minimum, .copies = 2, .copies_min = 2,
 	expect_no_wait(sim);
 }
 
-/* The record of a member of release 0.4.0 has that value, too. */
 RESTART_SCENE(nobody_is_awaited_if_one_member_says_0, .copies = 2, .away_ms = AWAY_MS)
 {
 	node_at(sim, 2)->cluster->config.self.health.settings.away_ms = 0;

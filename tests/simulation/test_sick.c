@@ -234,17 +234,6 @@ SCENE(a_swamped_node_does_not_become_sick, .copies = 2)
 	CU_ASSERT(calm.is_sick && !swamped.is_sick);
 }
 
-SCENE(nobody_is_left_out_during_an_upgrade, .copies = 2, .node_count = 5)
-{
-	struct node older = *cluster_self(cluster_at(sim, 3));
-
-	older.features &= ~(uint32_t)WIRE_FEATURE_TRIALS;
-	cluster_run(cluster_at(sim, 3),
-		    &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &older });
-	sim->servers[4].sickness.inbound_percent = 15;
-	sick_node_expect_calm(sim, 40 * SECOND_US);
-}
-
 SCENE(a_lossy_rack_stays_left_out, .copies = 2, .node_count = 12)
 {
 	for (uint32_t i = 7; i < sim->node_count; i++)
@@ -644,11 +633,14 @@ SCENE(a_last_copy_does_not_give_way, .copies = 2, .layout = &pair, .is_filling =
 	CU_ASSERT(squeeze_old_copies(sim, 1 - alone) > 0);
 }
 
-/* The nodes of this seed evict, and have only four slabs. */
-static void old_copies_give_way_to_eviction(void)
+/* A store would keep them at first, as old_copies_give_way_to_writes shows. */
+SCENE(old_copies_give_way_to_eviction, .copies = 2, .layout = &pair, .is_filling = true)
 {
-	run(&(struct sim_options){
-		.seed = 884002551, .copies = 3, .faults = SIM_FAULT_ALL });
+	const uint32_t other = return_one_copy(sim);
+
+	sim->servers[other].node->dataplane.node.cores[0]->shard->policy = EVICTION_ON;
+	CU_ASSERT_EQUAL(squeeze_old_copies(sim, other), 0);
+	sim->servers[1 - other].node->migrator->manager->options.sending_max = 1;
 }
 
 SCENE(an_old_copy_outlives_an_unfinished_new_one, .copies = 2, .layout = &pair)
@@ -847,7 +839,6 @@ int main(void)
 		UNIT_TEST(nobody_is_left_out_if_all_are_sick),
 		UNIT_TEST(a_node_that_writes_need_is_not_left_out),
 		UNIT_TEST(a_swamped_node_does_not_become_sick),
-		UNIT_TEST(nobody_is_left_out_during_an_upgrade),
 		UNIT_TEST(a_lossy_rack_stays_left_out),
 		UNIT_TEST(a_sick_node_hands_its_only_copies_over),
 		UNIT_TEST(a_sick_node_is_one_problem),

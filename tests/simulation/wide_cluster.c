@@ -14,7 +14,7 @@
 #define HEALTH_MS 1000u
 #define LOOK_MS 50u
 
-enum wide_kind { WIDE_GOSSIP, WIDE_ASK, WIDE_ANSWER, WIDE_SYNC, WIDE_FRAME };
+enum wide_kind { WIDE_GOSSIP, WIDE_ASK, WIDE_ANSWER, WIDE_FRAME };
 
 struct wide_message {
 	struct wide_message *next;
@@ -69,11 +69,6 @@ static void on_answer(void *context, uint32_t from, const uint8_t *bytes, size_t
 	answer->round = wide->first->round;
 }
 
-static void on_sync(void *wide, uint32_t from, uint32_t to, const uint8_t *bytes, size_t size)
-{
-	post(wide, WIDE_SYNC, from, to, bytes, size);
-}
-
 static void on_frame(void *wide, uint32_t from, const uint8_t *frame, size_t size)
 {
 	bool is_arp = wire_get_u16(frame + PACKET_AT_ETHERTYPE) == PACKET_ETHERTYPE_ARP;
@@ -109,8 +104,6 @@ static void deliver(const struct wide_cluster *wide, const struct wide_message *
 		sim_node_take_ask(node, us, m->bytes, m->size);
 	else if (m->kind == WIDE_ANSWER)
 		sim_node_answered(node, us, m->from, m->purpose, m->round, m->bytes, m->size);
-	else if (m->kind == WIDE_SYNC)
-		sim_node_take_sync(node, us, m->from, m->bytes, m->size);
 	else if (!wide->loses_frames[m->from] && !wide->loses_frames[m->to])
 		sim_node_take_frame(node, us, m->bytes, m->size);
 }
@@ -149,8 +142,8 @@ void wide_add(struct wide_cluster *wide, uint32_t worker_count, uint32_t zone)
 		.zone = zone,
 		.is_auto = wide->rebalances,
 		.rebalance_seed = index,
-		.host = { wide, on_gossip, on_ask, on_answer, on_sync, on_frame, ignore, on_end,
-			  ignore_routes, ignore },
+		.host = { wide, on_gossip, on_ask, on_answer, on_frame, on_end, ignore_routes,
+			  ignore },
 		.log = &(struct log){ stderr, LOG_LEVEL_ERROR, NULL },
 	};
 

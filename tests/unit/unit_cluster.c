@@ -26,7 +26,6 @@ static void fill_peers(const struct unit_cluster *cluster, uint32_t node, struct
 	for (uint32_t other = 0; other < cluster->node_count; other++) {
 		if (other == node || cluster->is_lost[other])
 			continue;
-		table->peers[other].features |= WIRE_FEATURE_DATES;
 		table->peers[other].token_in = token_of(other, node);
 		table->peers[other].token_out = token_of(node, other);
 		route_peer_set_sizes(&table->peers[other],

@@ -38,14 +38,6 @@ static bool is_left_out(const struct options *options, const char *key)
 	return !options_origin(options, key).source;
 }
 
-/* Jobs that follow the workers take no more memory than the usual ones: see sync_sizes.h. */
-static uint32_t count_reserved_jobs(const struct options *options)
-{
-	return is_left_out(options, "migration.jobs")
-		       ? RTE_MIN(options->migration_jobs, SYNC_JOBS_USUAL)
-		       : options->migration_jobs;
-}
-
 static uint64_t cluster_size(const struct options *options,
 			     const struct dataplane_options *dataplane)
 {
@@ -54,7 +46,7 @@ static uint64_t cluster_size(const struct options *options,
 
 	if (options->cluster_listen.port == 0)
 		return 0;
-	return sync_batch_bytes(count_reserved_jobs(options), options->cluster_copies > 1) +
+	return sync_reserve_bytes(options->migration_jobs, options->node_memory_max) +
 	       options->data_workers * worker;
 }
 
@@ -166,6 +158,16 @@ static bool reserves_too_much(const struct options *options)
 	       reserve + shared_size_min(options) > options->node_memory_max;
 }
 
+/* One job feeds one worker. A node with migration.rate gets no more than the usual jobs, because
+ * that option limits each job, and their sum must not grow.
+ */
+static void fit_jobs(struct options *options)
+{
+	if (is_left_out(options, "migration.jobs") && options->migration_rate == 0 &&
+	    options->data_workers > SYNC_JOBS_USUAL)
+		options->migration_jobs = RTE_MIN(options->data_workers, SYNC_JOBS_BY_WORKERS_MAX);
+}
+
 /* The defaults for moves suit a machine, and would leave a small container nothing for items. */
 static void shrink_defaults(struct options *options)
 {
@@ -202,6 +204,7 @@ void memory_plan_choose_limit(struct options *options, const struct host *host)
 {
 	uint64_t limit = 0;
 
+	fit_jobs(options);
 	/* Huge pages do not count against a control group's limit of memory. */
 	if (host->memory_is_limited && !memory_plan_needs_huge_pages(options))
 		limit = RTE_MAX(host->memory_bytes / 100 * GROUP_PERCENT / MIB * MIB, MIB);
@@ -232,16 +235,6 @@ static void fit_partitions(struct options *options)
 			RTE_MIN(options->storage_partitions, PARTITIONS_FOR_ALL_MAX);
 }
 
-/* One job feeds one worker. A node whose memory is too small for the usual jobs gets no more.
- * Nor does one with migration.rate, because that limits each job, and their sum must not grow.
- */
-static void fit_jobs(struct options *options)
-{
-	if (is_left_out(options, "migration.jobs") && options->migration_jobs == SYNC_JOBS_USUAL &&
-	    options->migration_rate == 0 && options->data_workers > SYNC_JOBS_USUAL)
-		options->migration_jobs = RTE_MIN(options->data_workers, SYNC_JOBS_BY_WORKERS_MAX);
-}
-
 static bool fits_limit(const struct options *options)
 {
 	return options->node_memory_max >= needed_size(options);
@@ -251,7 +244,6 @@ uint32_t memory_plan_apply(struct options *options, FILE *errors)
 {
 	uint64_t reserve;
 
-	fit_jobs(options);
 	if (options->partitions_origin == PARTITIONS_BY_WORKERS)
 		fit_partitions(options);
 	if (options->node_memory_max == 0)

@@ -14,7 +14,8 @@
 bool memory_plan_needs_huge_pages(const struct options *options);
 
 /* Replaces `node.memory_max: auto` by a share of the limit of the control groups, or by none. A cache that leaves the option out gets
- * that limit too, if it needs one and its storage.memory fits. The kind of port must be chosen. Pure.
+ * that limit too, if it needs one and its storage.memory fits. It also fits the default of migration.jobs to the workers
+ * and to the limit. The kind of port must be chosen. Pure.
  */
 void memory_plan_choose_limit(struct options *options, const struct host *host);
 

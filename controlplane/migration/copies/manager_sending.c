@@ -372,6 +372,7 @@ void sending_done(struct replica_manager *manager, struct replica *replica)
 static void note_ready(const struct replica_manager *manager, struct sent_copy *copy,
 		       const struct copy_note *note)
 {
+	/* The answer to RESUME has the way 0, because that copy needs no full sync. */
 	if (note->kind_of_copy > SYNC_BY_CATCH_UP)
 		return;
 	copy->way = (enum sync_way)note->kind_of_copy;

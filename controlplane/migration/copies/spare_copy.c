@@ -6,7 +6,6 @@
 #include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
 #include "dataplane/inspect/inspect_memory.h"
-#include "dataplane/wire/wire_format.h"
 #include "storage/version.h"
 
 /* A node that is back waits so long for a plan. */
@@ -32,11 +31,6 @@ static uint64_t read_version(const struct replica_manager *manager, const struct
 
 	partition_stats(partition_of(manager, replica), &stats);
 	return stats.version_last;
-}
-
-static bool has_pipes(const struct node *node)
-{
-	return node->features & WIRE_FEATURE_TRIALS;
 }
 
 /* ---- which copies stay ---- */
@@ -90,8 +84,7 @@ static bool is_wanted(const struct replica_manager *manager, const struct replic
 	const struct node *self = gossip_self(manager->gossip);
 	const uint64_t active_ms = RTE_MAX(manager->unable_ms, manager->invited_ms);
 
-	if (!has_pipes(self) ||
-	    recovery_stage(manager->options.cluster, replica->partition) != RECOVERY_IDLE)
+	if (recovery_stage(manager->options.cluster, replica->partition) != RECOVERY_IDLE)
 		return false;
 	if (self->state != NODE_ACTIVE)
 		return node_is_stopping(self);
@@ -198,14 +191,11 @@ static bool is_older_than_offer(uint64_t version, const struct copy_note *offer)
 bool spare_find_way(const struct replica_manager *manager, const struct replica *replica,
 		    enum sync_way *way)
 {
-	const struct member *owner = manager_find(manager, &replica->held.offerer.instance);
 	const struct manager_host *host = &manager->options.host;
 	enum trial_result trial = TRIAL_HAS_PASSED;
 
-	*way = owner && has_pipes(&owner->node) && has_pipes(gossip_self(manager->gossip))
-		       ? SYNC_BY_PIPE
-		       : SYNC_BY_WINDOW;
-	if (*way == SYNC_BY_WINDOW || spare_room_of(manager, replica).entries == 0 ||
+	*way = SYNC_BY_PIPE;
+	if (spare_room_of(manager, replica).entries == 0 ||
 	    replica->spare.failures >= FAILURES_MAX ||
 	    !is_older_than_offer(find_newest(manager, replica), &replica->held.offer))
 		return true;

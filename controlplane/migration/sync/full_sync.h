@@ -6,8 +6,8 @@
 #include "controlplane/migration/sync/command_submit.h"
 #include "controlplane/migration/sync/pipe.h"
 
-/* The replica manager begins a full sync at both ends, and ends it. The migrator paces it. A carrier
- * moves its batches: see pipe_sync.h. New writes go beside it, from worker to worker
+/* The replica manager begins a full sync at both ends, and ends it. The migrator paces it. A pipe
+ * moves its batches: see pipe_ends.h. New writes go beside it, from worker to worker
  * (replication_feed.h).
  *
  * Thread safety: none; the control thread owns all of it. It knows no socket. Members are for
@@ -16,7 +16,6 @@
 
 enum full_sync_state {
 	FULL_SYNC_RUNNING,
-	FULL_SYNC_SCANNED, /* source: the last batches are under way */
 	FULL_SYNC_APPLIED, /* source: the target has all that the scan found */
 	FULL_SYNC_FAILED,
 	FULL_SYNC_ENDING, /* until no worker has anything of it */
@@ -40,20 +39,6 @@ struct sync_turn {
 	bool gives_way;
 };
 
-struct full_sync;
-
-/* A carrier's state has 'size' bytes, and begins with the full sync. */
-struct sync_carrier {
-	size_t size;
-	/* Returns false without memory. */
-	bool (*begin)(struct full_sync *sync);
-	/* An ending full sync returns MIGRATION_RESTS when it can be freed. */
-	enum migration_pace (*poll)(struct full_sync *sync, struct sync_turn turn);
-	bool (*wants_turn)(const struct full_sync *sync);
-	void (*end)(struct full_sync *sync);
-	void (*fini)(struct full_sync *sync);
-};
-
 struct full_sync {
 	struct full_sync *next;
 	struct full_syncs *all;
@@ -75,18 +60,24 @@ struct full_sync {
 
 	/* A source has waited for its target since then, or has been APPLIED. */
 	uint64_t waiting_ms;
+
+	/* A source has no pipe while it has found nothing to send. */
+	struct pipe *pipe;
+	bool is_accepted;
+	uint64_t table_size;
+	struct pipe_orders orders;
+	struct pipe_report seen;
 };
 
 struct full_sync_counters {
 	uint64_t bytes_sent;
-	uint64_t bytes_by_pipes;
 	uint64_t bytes_received;
 	uint64_t malformed;
 	uint64_t items_sent;
 	uint64_t items_kept;
 	uint64_t batches_acked;
 	uint64_t records_received;
-	uint64_t unknown; /* frames of a full sync that is not here */
+	uint64_t unknown; /* tickets for a full sync that is not here */
 };
 
 /* All of a node. Its owner fills in the first part; the rest is zero. */
@@ -95,12 +86,6 @@ struct full_syncs {
 	struct dataplane *dataplane;
 	const struct world *world;
 	const struct pipe_host *pipes;
-	/* The next four fields are for window/window_sync.h. */
-	struct reader *reader;
-	void (*send)(void *context, uint64_t node, const uint8_t *bytes, size_t size);
-	/* As in struct migrator_host. */
-	bool (*is_backlogged)(void *context, uint64_t node);
-	void *context;
 
 	struct full_sync *first;
 	struct full_sync_counters counters;
@@ -136,14 +121,8 @@ void full_sync_poll(struct full_sync *sync, struct sync_turn turn);
 /* Frees those that have ended. */
 void full_syncs_reap(struct full_syncs *all);
 
-/* --- For carriers --- */
-
-void full_sync_set_state(struct full_sync *sync, enum full_sync_state state);
-void full_sync_fail(struct full_sync *sync, enum migration_reason reason);
-/* Returns the end that a message of a pipe, or of a window, is for. If that is not here or is
- * ending, it counts the message, and returns NULL.
- */
-struct full_sync *full_sync_find_end(struct full_syncs *all, struct full_sync_name name,
-				     bool is_source, bool is_piped);
+/* Returns the pipe that has awaited the sender's connection, or NULL. */
+struct pipe *full_sync_accept(struct full_syncs *all, uint64_t sender,
+			      const struct pipe_ticket *ticket);
 
 #endif

@@ -67,7 +67,6 @@ void migration_options_default(struct migration_options *options)
 		.cpu_permille = 0,
 		.batch_size = MIGRATION_BATCH_SIZE,
 		.targets_size_max = UINT64_MAX,
-		.window = 8,
 		.silence_ms_max = 10000,
 		.attempts_max = 5,
 		.prepare_ms_max = 30000,

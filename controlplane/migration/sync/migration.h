@@ -13,8 +13,6 @@
 #define MIGRATION_BATCH_SIZE (256u * 1024u)
 /* The balance of a rate may save up for so long. */
 #define MIGRATION_BURST_MS 20u
-/* Batches on their way without an acknowledgement. */
-#define MIGRATION_WINDOW_MAX 16u
 
 /* Why an attempt ended, or has to wait. Numbers are on the wire: never change one. */
 enum migration_reason {
@@ -46,8 +44,6 @@ bool migration_reason_is_transient(enum migration_reason reason);
 
 /* The target chooses the way, and names it in READY. The numbers are on the wire. */
 enum sync_way {
-	/* One of the two nodes is of release 0.4.0: see window/window_sync.h. */
-	SYNC_BY_WINDOW = 0,
 	SYNC_BY_PIPE = 1,
 	SYNC_BY_CATCH_UP = 2,
 };
@@ -58,8 +54,7 @@ enum trial_result { TRIAL_IS_OPEN, TRIAL_HAS_PASSED, TRIAL_IS_LATE };
 struct migration_options {
 	uint64_t bytes_per_s; /* of one job's scan; writes meanwhile come on top; 0 = no limit */
 	uint32_t cpu_permille; /* of one CPU, for all copying while there are requests; 0 = no limit */
-	uint32_t batch_size;  /* bytes of records in a batch */
-	uint32_t window;      /* batches; 1..MIGRATION_WINDOW_MAX */
+	uint32_t batch_size;   /* bytes of records in a batch */
 	/* The buffers and tables of all pipes to this node take so many bytes at most. */
 	uint64_t targets_size_max;
 	uint32_t silence_ms_max; /* silence after which an undecided attempt is given up */

@@ -31,6 +31,8 @@
 /* A batch has room for a group of the largest records beyond its size. */
 #define PIPE_BATCH_SIZE_MAX (MIGRATION_BATCH_SIZE + SYNC_SCAN_GROUP * SYNC_RECORD_SIZE_MAX)
 #define PIPE_RECORD_COUNT_MAX (SYNC_SCAN_SLOTS + 4 * SYNC_SCAN_GROUP)
+/* A source has one batch, and the lists of a catch-up take as much as three. */
+#define PIPE_SOURCE_SIZE (UINT64_C(4) * MIGRATION_BATCH_SIZE)
 /* A target uses about so many bytes of its buffers. Items of under 80 bytes take more. */
 #define PIPE_TARGET_SIZE (UINT64_C(6) * MIGRATION_BATCH_SIZE)
 

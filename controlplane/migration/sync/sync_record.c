@@ -166,12 +166,6 @@ static size_t read_record(const uint8_t *at, size_t size, struct record *record)
 				 : read_with_flags(at, size, record, at[AT_FLAGS]);
 }
 
-__attribute__((flatten)) size_t sync_record_read(const uint8_t *bytes, size_t size,
-						 struct record *record)
-{
-	return read_record(bytes, size, record);
-}
-
 __attribute__((flatten)) bool sync_records_read(const uint8_t *bytes, size_t size,
 						struct record *records, uint32_t count)
 {

@@ -45,9 +45,6 @@ bool sync_batch_writer_add(struct sync_batch_writer *writer, const struct record
 void sync_batch_writer_add_items(struct sync_batch_writer *writer, const struct item *const *items,
 				 uint32_t count);
 
-/* Reads the record of which 'size' bytes are there. Returns its size, or 0 if it is malformed. */
-size_t sync_record_read(const uint8_t *bytes, size_t size, struct record *record);
-
 /* Reads 'count' records, which point into 'bytes'. Returns false unless they fill 'size' exactly. */
 bool sync_records_read(const uint8_t *bytes, size_t size, struct record *records, uint32_t count);
 

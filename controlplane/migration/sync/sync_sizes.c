@@ -1,11 +1,19 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Sources, windows, and the places where a batch is. */
+/* Adds up the buffers of pipes and the tables of catch-ups. */
 #include "controlplane/migration/sync/sync_sizes.h"
 
 #include <sys/param.h>
 
-#include "controlplane/bus/bus_channel.h"
-#include "controlplane/migration/sync/migration.h"
+#include "controlplane/migration/sync/pipe_ends.h"
+
+/* A catch-up's table takes 5.3 bytes for each item. With items of 100 bytes, this part of the limit
+ * thus suffices for partitions that fill over a quarter of the node.
+ */
+#define LIMIT_PER_TABLES 64u
+/* Release 0.5.0 set so much aside for each usual job. The tables never raise the reserve above
+ * that, so that a limit that sufficed for it still does.
+ */
+#define JOB_SIZE_MAX (UINT64_C(28) << 20)
 
 /* A source that only drops what it gave away keeps no other one waiting. */
 uint32_t sync_sources_max(uint32_t jobs)
@@ -13,32 +21,16 @@ uint32_t sync_sources_max(uint32_t jobs)
 	return MIN(2 * jobs, MIGRATION_JOBS_MAX);
 }
 
-/* As many as one channel holds, were all jobs to use the same one. */
-uint32_t sync_window(uint32_t jobs, uint32_t batch_size)
+uint64_t sync_reserve_bytes(uint32_t jobs, uint64_t limit)
 {
-	uint32_t window = BUS_CHANNEL_PENDING_MAX / (2 * batch_size * jobs);
+	const uint64_t buffers =
+		sync_sources_max(jobs) * PIPE_SOURCE_SIZE + jobs * PIPE_TARGET_SIZE;
+	const uint64_t most = MAX(buffers, MIN(jobs, SYNC_JOBS_USUAL) * JOB_SIZE_MAX);
 
-	return MAX(MIN(window, MIGRATION_WINDOW_MAX), 1);
+	return MIN(buffers + limit / LIMIT_PER_TABLES, most);
 }
 
-/* A source keeps each batch of its window, and has it once more, encrypted, in the channel. A target has the window's frames as they
- * came. It uses all of its buffers in turn, whatever the window, and each has a struct record for every item beside the bytes.
- */
-uint64_t sync_batch_bytes(uint32_t jobs, bool has_backups)
+uint64_t sync_target_bytes(uint32_t jobs, uint64_t limit)
 {
-	uint64_t sources = sync_sources_max(jobs) + (has_backups ? jobs : 0);
-	struct migration_options options;
-	uint64_t window;
-
-	migration_options_default(&options);
-	window = sync_window(jobs, options.batch_size);
-	return (sources * 2 * window + jobs * (window + 2 * (uint64_t)MIGRATION_WINDOW_MAX)) *
-	       options.batch_size;
-}
-
-/* A source has one batch, and the lists of a catch-up take as much as three. */
-uint64_t sync_target_bytes(uint32_t jobs, bool has_backups)
-{
-	return sync_batch_bytes(MIN(jobs, SYNC_JOBS_USUAL), has_backups) -
-	       (uint64_t)sync_sources_max(jobs) * 4 * MIGRATION_BATCH_SIZE;
+	return sync_reserve_bytes(jobs, limit) - sync_sources_max(jobs) * PIPE_SOURCE_SIZE;
 }

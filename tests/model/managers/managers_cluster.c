@@ -12,6 +12,7 @@
 #include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
 #include "dataplane/wire/wire_format.h"
+#include "dataplane/wire/wire_opcode.h"
 #include "tests/model/managers/managers.h"
 
 #define SUSPECT_MS 1000u
@@ -434,9 +435,15 @@ static struct node describe(const struct model *model, uint32_t index)
 		.id = id_of(index),
 		.generation = 1,
 		.state = NODE_ACTIVE,
+		.features = WIRE_FEATURES_OF_MEMBERS,
 		.data = node_address_ipv4((uint32_t)id_of(index), 1),
 		.weight = model->has_witness && index == NODES - 1 ? 0 : NODE_WEIGHT_DEFAULT,
 	};
+}
+
+static enum trial_result try_pipe(void *context __rte_unused, uint64_t node __rte_unused)
+{
+	return TRIAL_HAS_PASSED;
 }
 
 void host_init(struct model *model, uint32_t index)
@@ -451,7 +458,7 @@ void host_init(struct model *model, uint32_t index)
 		.sending_max = BACKUP_COUNT_MAX,
 		.giving_max = 1,
 		.syncs = &host->syncs,
-		.host = { .context = host, .wake = wake },
+		.host = { .context = host, .wake = wake, .try_pipe = try_pipe },
 	};
 
 	host->model = model;
@@ -462,7 +469,7 @@ void host_init(struct model *model, uint32_t index)
 	host->world =
 		(struct world){ .now_ms = now_ms, .random_bytes = random_bytes, .context = host };
 	host->log = (struct log){ stderr, LOG_LEVEL_ERROR, &host->world };
-	host->syncs = (struct full_syncs){ .options = &migration, .context = host };
+	host->syncs = (struct full_syncs){ .options = &migration };
 	for (uint32_t i = 0; i < NODES; i++)
 		host->members[i].node = describe(model, (index + i) % NODES);
 	host->manager = manager_create(&options);

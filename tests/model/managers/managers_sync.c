@@ -6,6 +6,11 @@
 
 #include "tests/model/managers/managers.h"
 
+static struct host *host_of_syncs(const struct full_syncs *all)
+{
+	return container_of(all, struct host, syncs);
+}
+
 void sync_tick(const struct host *host)
 {
 	struct state *state = &host->model->state;
@@ -21,7 +26,7 @@ void sync_tick(const struct host *host)
 
 struct full_sync *full_sync_find(const struct full_syncs *all, uint32_t partition __rte_unused)
 {
-	struct host *host = all->context;
+	struct host *host = host_of_syncs(all);
 	const struct sync_end *end = &host->site->sync;
 	struct full_sync *sync = &host->sync;
 
@@ -51,13 +56,13 @@ static bool begin(const struct host *host, struct full_sync_name name, bool is_s
 bool full_sync_send(struct full_syncs *all, struct full_sync_name name,
 		    enum sync_way way __rte_unused, bool adds_flush __rte_unused)
 {
-	return begin(all->context, name, true);
+	return begin(host_of_syncs(all), name, true);
 }
 
 bool full_sync_receive(struct full_syncs *all, struct full_sync_name name,
 		       enum sync_way way __rte_unused, uint64_t kept_version __rte_unused)
 {
-	return begin(all->context, name, false);
+	return begin(host_of_syncs(all), name, false);
 }
 
 /* No stream of the model is ever backed up. */
@@ -68,7 +73,7 @@ void full_sync_scan_again(struct full_sync *sync __rte_unused)
 
 void full_sync_end(struct full_syncs *all, uint32_t partition __rte_unused)
 {
-	const struct host *host = all->context;
+	const struct host *host = host_of_syncs(all);
 
 	host->site->sync = (struct sync_end){ 0 };
 }

@@ -27,7 +27,6 @@
 #include "controlplane/membership/membership.h"
 #include "controlplane/membership/node_record.h"
 #include "controlplane/migration/rebalance_driver.h"
-#include "controlplane/migration/window/sync_links.h"
 #include "tests/unit/unit.h"
 
 #define LOOPBACK 0x7f000001u
@@ -248,19 +247,6 @@ static void destroy_relay(void *relay)
 	admin_relay_destroy(relay);
 }
 
-static void *make_links(void)
-{
-	const struct sync_links_host host = { .context = NULL };
-	struct sync_links *links = NULL;
-
-	return sync_links_create(&links, stage.transport, &stage.world, &host) == 0 ? links : NULL;
-}
-
-static void destroy_links(void *links)
-{
-	sync_links_destroy(links);
-}
-
 static void *make_exchange(void)
 {
 	const struct cluster_exchange_host host = { .context = NULL };
@@ -279,7 +265,6 @@ static void destroy_exchange(void *exchange)
 static void services_of_the_bus(void)
 {
 	TRY("relay", prepare_transport, make_relay, destroy_relay);
-	TRY("links", prepare_transport, make_links, destroy_links);
 	TRY("exchange", prepare_transport, make_exchange, destroy_exchange);
 }
 

@@ -339,23 +339,6 @@ static void test_a_channel_closed_while_it_connects_is_not_heard_of_again(void)
 	end_fini(&b);
 }
 
-static void test_only_a_shortened_path_gets_short_segments(void)
-{
-	for (int is_short = 0; is_short < 2; is_short++) {
-		struct end a, b;
-
-		end_init(&a, 1, "c", 5);
-		end_init(&b, 2, "c", 5);
-		if (is_short)
-			bus_transport_shorten(a.transport, &b.address);
-		open_to(&a, &b.address, "echo");
-		CU_ASSERT_TRUE_FATAL(run_until(is_opened, &a));
-		CU_ASSERT_EQUAL(bus_channel_is_short(a.opened), is_short);
-		end_fini(&a);
-		end_fini(&b);
-	}
-}
-
 static void test_channels_and_services_are_bounded(void)
 {
 	struct end a, b;
@@ -435,7 +418,6 @@ int main(void)
 		UNIT_TEST(test_nobody_there_is_told),
 		UNIT_TEST(test_a_peer_that_goes_away_is_told_to_both_owners),
 		UNIT_TEST(test_a_channel_closed_while_it_connects_is_not_heard_of_again),
-		UNIT_TEST(test_only_a_shortened_path_gets_short_segments),
 		UNIT_TEST(test_channels_and_services_are_bounded),
 		UNIT_TEST(test_each_end_has_its_words),
 		UNIT_TEST(test_a_taken_port_says_what_to_do),

@@ -3,8 +3,11 @@
 #include "controlplane/daemon/host/eal.h"
 #include "controlplane/daemon/host/dataplane_options.h"
 #include "controlplane/daemon/host/memory_plan.h"
+#include "controlplane/migration/sync/pipe_ends.h"
+#include "controlplane/migration/sync/sync_sizes.h"
 #include "tests/unit/unit.h"
 
+#include <rte_common.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -516,7 +519,8 @@ static void a_cache_that_could_outgrow_its_group_is_limited_unasked(void)
 	CU_ASSERT_EQUAL(IN_GROUP(512, "storage.memory=384M").node_memory_max, 0);
 	/* This one started without a limit, and would not with one. */
 	CU_ASSERT_EQUAL(
-		IN_GROUP(256, MEMBER, "storage.mode=cache", "storage.memory=128M").node_memory_max, 0);
+		IN_GROUP(256, MEMBER, "storage.mode=cache", "storage.memory=192M").node_memory_max,
+		0);
 }
 
 static void jobs_follow_the_workers_in_the_same_memory(void)
@@ -531,6 +535,20 @@ static void jobs_follow_the_workers_in_the_same_memory(void)
 			4);
 }
 
+/* Release 0.5.0 set at least 28 MiB aside for each of the first four jobs. */
+static void pipes_get_a_small_reserve_that_earlier_limits_hold(void)
+{
+	CU_ASSERT_EQUAL(sync_reserve_bytes(4, 256 << 20), 18 << 20);
+	CU_ASSERT(sync_target_bytes(4, 32 * GIB) >= 100 << 20);
+	for (uint32_t jobs = 1; jobs <= SYNC_JOBS_BY_WORKERS_MAX; jobs++) {
+		for (uint64_t limit = 64 << 20; limit <= 1024 * GIB; limit *= 2) {
+			CU_ASSERT(sync_reserve_bytes(jobs, limit) <= RTE_MIN(jobs, 4u) * 28 << 20);
+			CU_ASSERT(sync_target_bytes(jobs, limit) >= jobs * PIPE_TARGET_SIZE);
+			CU_ASSERT(sync_target_bytes(jobs, limit) > PIPE_TARGET_SIZE);
+		}
+	}
+}
+
 static uint64_t member_reserve_mib(const char *pair)
 {
 	struct fixture f;
@@ -543,15 +561,15 @@ static uint64_t member_reserve_mib(const char *pair)
 	return memory_plan_reserve(&f.options) >> 20;
 }
 
-/* Windows of 16 batches are 4 MiB. Streams, which moves have too, borrow from one ring. */
+/* A job's pipes take 3.5 MiB. Streams, which moves have too, borrow from one ring. */
 static void a_member_keeps_room_for_batches_and_streams(void)
 {
 	uint64_t usual = member_reserve_mib("migration.jobs=4");
 
 	CU_ASSERT_EQUAL(member_reserve_mib("migration.ring=64M") - usual, 64 - 8);
-	CU_ASSERT_EQUAL(usual - member_reserve_mib("migration.jobs=3"), (2 * 2 + 3) * 4);
-	CU_ASSERT_EQUAL(member_reserve_mib("cluster.copies=2") - usual, 4 * 2 * 4);
-	CU_ASSERT(usual - member_reserve_mib("cluster.listen=none") >= 4 * 28 + 16);
+	CU_ASSERT_EQUAL(usual - member_reserve_mib("migration.jobs=2"), 7);
+	CU_ASSERT_EQUAL(member_reserve_mib("cluster.copies=2"), usual);
+	CU_ASSERT(usual - member_reserve_mib("cluster.listen=none") >= 14 + 1024 / 64 + 16);
 	/* Only the packet buffers grow with the MTU: over 2,303 of them, by 7,000 bytes each. */
 	CU_ASSERT(member_reserve_mib("data.mtu=9000") - usual >= 15);
 	CU_ASSERT(member_reserve_mib("data.mtu=9000") - usual <= 20);
@@ -608,6 +626,7 @@ int main(void)
 		UNIT_TEST(packet_buffers_decide_the_memory_of_dpdk),
 		UNIT_TEST(a_limit_of_the_process_must_fit_the_machine),
 		UNIT_TEST(jobs_follow_the_workers_in_the_same_memory),
+		UNIT_TEST(pipes_get_a_small_reserve_that_earlier_limits_hold),
 		UNIT_TEST(a_member_keeps_room_for_batches_and_streams),
 		UNIT_TEST(meminfo_is_understood),
 		UNIT_TEST(memcached_threads_grow_with_the_free_cpus),

@@ -4,7 +4,7 @@
 #define TESTS_UNIT_CONTROLPLANE_MIGRATION_SYNC_SYNC_SIDES_H
 
 #include "controlplane/migration/sync/pipe_ends.h"
-#include "controlplane/migration/sync/pipe_sync.h"
+#include "controlplane/migration/sync/full_sync.h"
 #include "dataplane/dataplane_copies.h"
 #include "storage/shard_copy.h"
 #include "tests/unit/unit.h"
@@ -130,7 +130,7 @@ static inline struct pipe *accept_ticket(void *context __rte_unused, uint64_t no
 	struct pipe_ticket ticket;
 
 	return pipe_ticket_decode(&ticket, bytes, size)
-		       ? pipe_sync_accept(&target.syncs, node, &ticket)
+		       ? full_sync_accept(&target.syncs, node, &ticket)
 		       : NULL;
 }
 

@@ -277,9 +277,9 @@ static void tickets_of_earlier_copies_and_of_strangers_are_refused(void)
 {
 	begin(5);
 	CU_ASSERT_PTR_NULL(
-		pipe_sync_accept(&target.syncs, SOURCE_ID,
+		full_sync_accept(&target.syncs, SOURCE_ID,
 				 &(struct pipe_ticket){ .copy = COPY + 2, .partition = P }));
-	CU_ASSERT_PTR_NULL(pipe_sync_accept(&target.syncs, SOURCE_ID + 5,
+	CU_ASSERT_PTR_NULL(full_sync_accept(&target.syncs, SOURCE_ID + 5,
 					    &(struct pipe_ticket){ .copy = COPY, .partition = P }));
 	CU_ASSERT_EQUAL(target.syncs.counters.unknown, 2);
 	pass(1);
