@@ -17,6 +17,7 @@
 #include "dataplane/wire/wire_format.h"
 #include "storage/large_value.h"
 #include "storage/limits.h"
+#include "storage/shard.h"
 
 #define FIELD(kind, member)                                                                        \
 	.type = (kind), .offset = offsetof(struct options, member),                                \

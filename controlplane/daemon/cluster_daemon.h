@@ -9,6 +9,7 @@
 #include "controlplane/bus/bus_transport.h"
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
+#include "dataplane/core/route_table.h"
 
 struct cluster_daemon_options {
 	const struct cluster_config *config; /* copied */

@@ -10,7 +10,7 @@
 #include "controlplane/daemon/front_daemon.h"
 #include "controlplane/util/file_watch.h"
 #include "controlplane/util/refusal_log.h"
-#include "dataplane/core/core_state.h"
+#include "dataplane/access/access_client_refusal.h"
 
 /* The files of one kind are read together. */
 enum secret_kind {

@@ -6,6 +6,7 @@
 #include "controlplane/cluster/cluster_counters.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/daemon/migrator_daemon.h"
+#include "dataplane/core/core_counters.h"
 #include "dataplane/dataplane_copies.h"
 #include "dataplane/inspect/inspect_watch.h"
 #include "dataplane/memcached/memcached_counters.h"

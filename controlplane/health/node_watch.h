@@ -8,6 +8,7 @@
 #include "controlplane/health/node_report.h"
 #include "controlplane/config/options.h"
 #include "controlplane/util/log.h"
+#include "dataplane/core/counter_table.h"
 #include "dataplane/dataplane.h"
 
 /* A table of counters; NULL = none, and none behind it. 'read' fills the values of its rows. */

@@ -58,6 +58,15 @@ static inline struct node_address address_cell_read(const struct address_cell *c
 	return NODE_ADDRESS_NONE;
 }
 
+/* What the data port refuses to its clients. */
+enum core_refusal_kind {
+	CORE_REFUSAL_CLEAR,
+	CORE_REFUSAL_TICKET,
+	CORE_REFUSAL_DENIED,
+	CORE_REFUSAL_SLOTS,
+	CORE_REFUSAL_KINDS,
+};
+
 /* Counts the refusals of one kind, and describes the last. It holds no byte that a client has sent:
  * a line that is refused may be a password.
  *

@@ -160,25 +160,6 @@ static inline uint64_t core_counter_read(const struct core_counters *counters, u
 	return __atomic_load_n(&counters->values[counter], __ATOMIC_RELAXED);
 }
 
-/* What a core has executed on one partition. Thread safety: as above. */
-struct partition_traffic {
-	uint64_t operations;
-	uint64_t bytes; /* of values, read and written */
-};
-
-static inline void partition_traffic_add(struct partition_traffic *traffic, uint64_t bytes)
-{
-#ifdef __x86_64__
-	/* compilers make three instructions of each such store */
-	__asm__("addq %2, %1; incq %0"
-		: "+m"(traffic->operations), "+m"(traffic->bytes)
-		: "r"(bytes));
-#else
-	__atomic_store_n(&traffic->operations, traffic->operations + 1, __ATOMIC_RELAXED);
-	__atomic_store_n(&traffic->bytes, traffic->bytes + bytes, __ATOMIC_RELAXED);
-#endif
-}
-
 /* Grows while clients send requests. Not all packets count: nodes ask each other every second whether they are there. */
 static inline uint64_t core_counters_asked(const struct core_counters *counters)
 {

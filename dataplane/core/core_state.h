@@ -11,6 +11,7 @@
 
 #include "dataplane/access/access_client_refusal.h"
 #include "dataplane/core/core_value_offer.h"
+#include "dataplane/core/partition_traffic.h"
 #include "dataplane/net/packet_parse.h"
 #include "dataplane/net/port.h"
 #include "dataplane/wire/wire_codec.h"
@@ -256,15 +257,6 @@ struct core_guest {
  * request beside it.
  */
 #define CORE_TX_MAX (3u * PORT_BURST_MAX)
-
-/* What the data port refuses to its clients. */
-enum core_refusal_kind {
-	CORE_REFUSAL_CLEAR,
-	CORE_REFUSAL_TICKET,
-	CORE_REFUSAL_DENIED,
-	CORE_REFUSAL_SLOTS,
-	CORE_REFUSAL_KINDS,
-};
 
 /* A worker's waits for room in the ring of its device. */
 struct core_ring_wait {

@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "dataplane/core/core_counters.h"
+#include "dataplane/core/partition_traffic.h"
 #include "dataplane/worker/request_note.h"
 #include "dataplane/worker/request_times.h"
 

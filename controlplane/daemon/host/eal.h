@@ -10,6 +10,7 @@
 #include "controlplane/config/options.h"
 #include "controlplane/daemon/host/host.h"
 #include "controlplane/util/log.h"
+#include "dataplane/dataplane.h"
 
 #define EAL_ARGUMENT_MAX 64u
 #define EAL_TEXT_SIZE 8192u

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Options: defaults, files, command line, relations; each mistake names where, key, expected. */
 #include "controlplane/config/options.h"
+#include "storage/shard.h"
 #include "tests/unit/unit.h"
 
 #include <stdlib.h>
