@@ -110,7 +110,7 @@ keeps_its_kind() {
 	form "$1"
 	client store 127.0.0.1
 	node_stop a/3
-	HAS_DISKS='' GODWITD=$program is_refused "${ADVICE[$1]}" 3 "$other"
+	HAS_DISKS='' GODWITD=$program is_refused "${JOIN_ADVICE:-${ADVICE[$1]}}" 3 "$other"
 	GODWITD=$program is_refused "${FILE_ADVICE:-${ADVICE[$1]}}" 3 "$other"
 	start 3 "$1"
 	wait_until 30 is_settled
@@ -133,12 +133,12 @@ test_a_cluster_gets_no_slots_later() {
 test_members_of_0_4_0_get_no_member_with_slots() {
 	local new=$GODWITD
 	use_release 73f9f0b0
-	GODWITD=$OLD_GODWITD keeps_its_kind plain "$new"
+	JOIN_ADVICE='runs release 0.4.0' GODWITD=$OLD_GODWITD keeps_its_kind plain "$new"
 }
 
 test_members_with_slots_get_no_member_of_0_4_0() {
 	use_release 73f9f0b0
-	FILE_ADVICE='it is of a newer release' keeps_its_kind slots "$OLD_GODWITD"
+	JOIN_ADVICE='runs release 0.4.0' FILE_ADVICE='it is of a newer release' keeps_its_kind slots "$OLD_GODWITD"
 }
 
 # The operator follows the advice on the same machines. The files of the old cluster's votes stay there.

@@ -118,7 +118,8 @@ test_a_stored_cluster_of_init_starts_with_its_slots_and_kept_copies() {
 	for folder in "$TOP"/tests/surface/*/init; do
 		install -D -m 600 -t "$WORK/init" "$folder"/{godwitd.yaml,users,*.key,*.secret}
 		openssl x509 -in "$folder/ca.pem" -key "$folder/ca.key" -days 365 -out "$WORK/init/ca.pem"
-		openssl x509 -in "$folder/node.pem" -CA "$WORK/init/ca.pem" -CAkey "$folder/ca.key" -days 365 -out "$WORK/init/node.pem"
+		openssl x509 -in "$folder/node.pem" -x509toreq -key "$folder/node.key" -copy_extensions copy |
+			openssl x509 -req -copy_extensions copy -CA "$WORK/init/ca.pem" -CAkey "$folder/ca.key" -days 365 -out "$WORK/init/node.pem" 2>"$WORK/output"
 		unpack_members "$folder"
 		members_of_init
 		expect_equal "a read of a cluster client" "$(redis -c -p 7380 get key-7)" value-7
