@@ -125,6 +125,21 @@ void recovery_follow_losses(struct cluster *cluster, bool repeats)
 		cluster_end_withholding(cluster);
 }
 
+/* An acceptance of only the losses that the file knows has the time 'known_ms'. A later one may have
+ * been about any partition.
+ */
+bool recovery_may_have_lost_since(const struct cluster *cluster, uint32_t partition, uint32_t epoch)
+{
+	const uint64_t known_ms = next_ms(&recovery_of(cluster)->offers.saved_loss);
+	struct partition_loss loss;
+
+	recovery_find_loss(cluster, &loss);
+	return (loss.last_ms > known_ms && partition_set_has(&loss.partitions, partition)) ||
+	       loss.accepted_ms > known_ms ||
+	       cluster_table_epoch(cluster_owners(cluster), partition) >
+		       epoch + RECOVERY_CLAIM_EPOCHS;
+}
+
 void recovery_publish_losses(struct cluster *cluster)
 {
 	struct node_health health;

@@ -53,6 +53,8 @@ struct recovery_offers {
 	/* When the file was saved, the table was at this position, and gave this node these partitions. */
 	struct raft_position saved_table;
 	struct partition_set saved_own;
+	/* The table had these losses then. */
+	struct partition_loss saved_loss;
 	/* The member with this index was asked last, at this time. */
 	uint32_t asked;
 	uint64_t asked_ms;

@@ -89,11 +89,14 @@ int recovery_take_empty(struct cluster *cluster, uint32_t partition)
 		cluster_members(cluster), cluster_table_owner(cluster_owners(cluster), partition));
 	bool is_missed = !recovery_at(cluster, partition)->is_loss_accepted &&
 			 (!owner || !owner->node.health.settings.is_cache);
+	uint32_t epoch = recovery_epoch_seen(cluster, partition);
 	int result;
 
 	if (recovery_pass_to_snapshot(cluster, partition))
 		return 0;
-	result = recovery_take(cluster, partition, recovery_epoch_seen(cluster, partition));
+	if (!is_missed && !cluster_is_cache(cluster) && cluster_config_of(cluster)->has_snapshots)
+		epoch += RECOVERY_CLAIM_EPOCHS;
+	result = recovery_take(cluster, partition, epoch);
 	if (result != 0)
 		return result;
 	if (is_missed)

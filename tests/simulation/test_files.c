@@ -141,6 +141,57 @@ SCENE(a_cache_restores_the_newest_file, WITH_DISKS, .node_count = 3, .copies = 2
 	CU_ASSERT_EQUAL(sim->result->counts.restored, sim->partition_count);
 }
 
+/* Node 0 crashes with the only file of partition 0. */
+static void crash_after_a_save(struct sim *sim)
+{
+	prepare(sim);
+	let_clients_rest(sim);
+	save_at(sim, 0);
+	sim_crash_node(sim, 0);
+}
+
+static bool has_judged_its_file(struct sim *sim)
+{
+	return snapshot_restore_is_done(sim->servers[0].node->snapshots->restore);
+}
+
+static bool returns_and_keeps_its_file(struct sim *sim)
+{
+	sim_restart_node(sim, 0);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, has_judged_its_file));
+	return snapshot_restore_orphans(sim->servers[0].node->snapshots->restore) > 0;
+}
+
+static void fail_over_and_move(struct sim *sim)
+{
+	crash_after_a_save(sim);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT(sim_order(sim, sim_node_serves(sim->servers[1].node, 0) ? 2 : 1, 0));
+	sim_run_for(sim, 2 * SECOND_US, NULL);
+}
+
+SCENE(a_crash_without_a_loss_sets_no_file_aside, WITH_DISKS, .node_count = 3, .copies = 2)
+{
+	fail_over_and_move(sim);
+	CU_ASSERT_FALSE(returns_and_keeps_its_file(sim));
+}
+
+static bool is_claimed_at_node_1(struct sim *sim)
+{
+	struct partition_claims claims;
+
+	return sim_node_claim(sim->servers[1].node, sim->now_us, 0, &claims) == 0;
+}
+
+SCENE(a_file_is_set_aside_after_a_claim, WITH_DISKS, .node_count = 3)
+{
+	crash_after_a_save(sim);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_claimed_at_node_1));
+	sim->is_given_up[0] = sim->is_loss_accepted[0] = true;
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT(returns_and_keeps_its_file(sim));
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -149,6 +200,8 @@ int main(void)
 		UNIT_TEST(a_crash_right_after_a_save_reports_the_writes_behind_its_scan),
 		UNIT_TEST(an_owner_that_first_starts_without_its_disk_keeps_its_saved_items),
 		UNIT_TEST(a_cache_restores_the_newest_file),
+		UNIT_TEST(a_crash_without_a_loss_sets_no_file_aside),
+		UNIT_TEST(a_file_is_set_aside_after_a_claim),
 		{ 0 },
 	};
 
