@@ -66,6 +66,7 @@ bool admin_access_allows(const struct user *user, const struct admin_call *call)
 	/* A ticket gives no more rights than its user has. */
 	if (is_path(call->path, size, "/v1/tickets"))
 		return true;
+	/* routes_room() moves partitions only for 'admin'. */
 	if (is_path(call->path, size, "/v1/cluster/restore-notice") ||
 	    is_path(call->path, size, "/v1/cluster/restore-room"))
 		return user_may_use_all_keys(user, USER_WRITE);

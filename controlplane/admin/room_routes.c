@@ -3,6 +3,7 @@
 #include "controlplane/admin/admin_body.h"
 #include "controlplane/admin/migration_routes_parts.h"
 #include "controlplane/placement/contract.h"
+#include "dataplane/access/access_users.h"
 
 /* The sum of all copies of all partitions then stays far below 2^63. */
 #define AMOUNT_MAX (INT64_C(1) << 46)
@@ -60,12 +61,57 @@ void routes_room_here(void *context, const struct admin_request *request, struct
 			reply, 503,
 			"this node cannot check at present whether the items fit: try again");
 	else
-		reply->json = json_pack("{so sb si}", "full_node", full_node_json(&room), "tight",
-					room.is_tight, "moves_left", (int)room.moves_left);
+		reply->json = json_pack("{so sb sb si}", "full_node", full_node_json(&room),
+					"tight", room.is_tight, "needs_moves", room.needs_moves,
+					"moves_left", (int)room.moves_left);
+}
+
+static void refuse_needed_moves(struct admin_reply *reply)
+{
+	if (json_is_true(json_object_get(reply->json, "needs_moves")))
+		admin_reply_error(
+			reply, 403,
+			"the items fit only if partitions move, which needs the right admin");
+}
+
+static void pass_on_without_moves(void *context, int status, const json_t *body)
+{
+	struct admin_reply *reply = context;
+
+	reply->status = status;
+	reply->json = json_deep_copy(body);
+	refuse_needed_moves(reply);
+	admin_reply_finish(reply);
+}
+
+/* A restore asks for moves whenever the room is tight, so it is refused only if it needs them. The
+ * member that plans does not learn who asks, so "move" is taken out here.
+ */
+static void answer_without_moves(struct migration_routes *routes, const json_t *asked,
+				 struct admin_reply *reply)
+{
+	const struct node *planner = placement_planner(routes->cluster);
+	json_t *body = json_deep_copy(asked);
+
+	if (!body)
+		return;
+	json_object_del(body, "move");
+	if (planner->id == routes_self(routes)->id) {
+		routes_room_here(routes, &(struct admin_request){ .body = body }, reply);
+		refuse_needed_moves(reply);
+	} else {
+		reply->is_deferred = true;
+		admin_relay_ask(routes->relay, planner, ADMIN_POST, PATH_ROOM, body,
+				pass_on_without_moves, reply);
+	}
+	json_decref(body);
 }
 
 void routes_room(void *context, const struct admin_request *request, struct admin_reply *reply)
 {
-	if (!routes_ask_planner(context, ADMIN_POST, PATH_ROOM, request, reply))
+	if (json_is_true(json_object_get(request->body, "move")) && request->user &&
+	    !user_may_use_all_keys(request->user, USER_ADMIN))
+		answer_without_moves(context, request->body, reply);
+	else if (!routes_ask_planner(context, ADMIN_POST, PATH_ROOM, request, reply))
 		routes_room_here(context, request, reply);
 }

@@ -18,6 +18,8 @@
 #define ANNOUNCE_MS 3000u
 /* With numbers below this, a request for 4,096 partitions fits the smallest limit of a body. */
 #define UNITS_END 1000000
+/* No partition takes so many bytes or entries. */
+#define SHARE_MAX 1e13
 #define MIB 1048576.0
 
 void room_check_init(struct room_check *check, const json_t *cluster)
@@ -57,6 +59,16 @@ void room_check_add(struct room_check *check, const struct item_line *item, int 
 	bytes += check->slab_shares[item_size_for((uint32_t)item->key_size, size, attributes)];
 	check->bytes[p] += count * bytes;
 	check->entries[p] += count * (1 + parts);
+}
+
+void room_check_spread(struct room_check *check, double bytes, double entries)
+{
+	const uint32_t count = check->partition_count;
+
+	for (uint32_t p = 0; p < count; p++) {
+		check->bytes[p] = (int64_t)MIN(bytes / count + 1, SHARE_MAX) * ROOM_CHECK_SCALE;
+		check->entries[p] = (int64_t)MIN(entries / count + 1, SHARE_MAX);
+	}
 }
 
 static json_t *amounts_json(const int64_t *amounts, uint32_t count, int64_t scale)
@@ -125,6 +137,21 @@ static json_t *await_answer(const struct room_check *check, struct ctl *ctl, boo
 	}
 }
 
+/* The cluster has refused a request with moves. A question without them shows why. */
+static enum room_verdict judge_refusal(const struct room_check *check, struct ctl *ctl)
+{
+	json_t *answer = ask_for_room(check, ctl, false);
+	const bool needs_moves = json_is_true_at(answer, "needs_moves");
+
+	json_decref(answer);
+	if (!needs_moves)
+		return ROOM_UNCHECKED;
+	command_fail(ctl, CTL_OK,
+		     "the items fit only if partitions move first: run this command as a user with "
+		     "the right admin");
+	return ROOM_LACKS;
+}
+
 enum room_verdict room_check_judge(const struct room_check *check, struct ctl *ctl, bool may_move)
 {
 	json_t *answer = await_answer(check, ctl, may_move);
@@ -134,6 +161,8 @@ enum room_verdict room_check_judge(const struct room_check *check, struct ctl *c
 					    ? ROOM_SUFFICES
 					    : ROOM_UNCHECKED;
 
+	if (!answer && may_move)
+		return judge_refusal(check, ctl);
 	if (json_is_object(node)) {
 		verdict = evicts ? ROOM_NEEDS_EVICTIONS : ROOM_LACKS;
 		command_fail(

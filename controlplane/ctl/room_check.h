@@ -27,6 +27,9 @@ void room_check_init(struct room_check *check, const json_t *cluster);
 /* 'count' is 1 for an item that will come, and -1 for one that it will replace. */
 void room_check_add(struct room_check *check, const struct item_line *item, int count);
 
+/* Sets the amounts to an estimate for all items, of which each partition gets the same share. */
+void room_check_spread(struct room_check *check, double bytes, double entries);
+
 enum room_verdict {
 	ROOM_SUFFICES,
 	/* The cluster has not answered, its moves do not end, or its leader has release 0.4.0. */

@@ -131,6 +131,22 @@ static void judge_plan(const struct cluster *cluster, const struct placement_dra
 	}
 }
 
+static bool fits_in_place(const struct cluster *cluster, const struct plan_facts *facts,
+			  const struct room_need *needs)
+{
+	struct room_need sums[NODE_COUNT_MAX] = { 0 };
+
+	for (uint32_t p = 0; p < facts->partition_count; p++)
+		charge(sums, &facts->partitions[p].now, needs[p]);
+	for (uint32_t i = 0; i < facts->member_count; i++) {
+		const struct node *node = node_of(cluster, &facts->members[i]);
+
+		if (sums[i].bytes > 0 && find_limit(node, sums[i], facts->copies) != ROOM_NO_LIMIT)
+			return false;
+	}
+	return true;
+}
+
 /* Enters the plan when the one before it has ended. Returns how many moves are to be awaited. */
 static uint32_t carry_out(struct cluster *cluster, const struct placement_draft *draft, bool helps)
 {
@@ -164,6 +180,8 @@ struct restore_room restore_room_find(struct cluster *cluster, const struct room
 	if (!answer.lack.is_unknown) {
 		judge_plan(cluster, draft, needs, &answer);
 		answer.is_tight = spare_bytes > 0 || answer.lack.node;
+		answer.needs_moves =
+			!answer.lack.node && !fits_in_place(cluster, &draft->facts, needs);
 		if (may_move)
 			answer.moves_left = carry_out(cluster, draft, !answer.lack.node);
 	}

@@ -19,6 +19,8 @@ struct restore_room {
 	uint64_t free_bytes;
 	/* Some member would be full or nearly so, with the copies where they are. */
 	bool is_tight;
+	/* The items fit, but not with the copies where they are. */
+	bool needs_moves;
 	/* The answer is final only when this is 0. */
 	uint32_t moves_left;
 };

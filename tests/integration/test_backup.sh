@@ -146,10 +146,14 @@ for i in range(int(sys.argv[1])):
 
 # restore_crowded COPIES COUNT: no reserve would let a take its share, as in a large cluster.
 restore_crowded() {
+	local node
 	production_form --set storage.memory=32M --set cluster.copies="$1"
 	single 9 --set storage.memory=128M
 	crowded_items "$2" | at 9 import 2>"$WORK/output"
 	at 9 backup "$WORK/backup" >"$WORK/output"
+	for node in a b c; do
+		GODWIT_TOKEN_FILE=$WORK/secrets/app.secret expect_outcome 5 'the right admin.*nothing was restored' item $node restore "$WORK/backup"
+	done
 	expect_outcome 0 "partitions to move.*is complete: $2 items stored" item b restore "$WORK/backup"
 	cmp <(at 9 export 2>/dev/null | sort) <(item a export 2>/dev/null | sort)
 }

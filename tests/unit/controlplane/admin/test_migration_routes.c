@@ -16,6 +16,7 @@
 #include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
 #include "controlplane/placement/restore_room.h"
+#include "dataplane/access/access_users.h"
 #include "tests/unit/controlplane/membership/unit_member.h"
 #include "controlplane/admin/cluster_json.h"
 #include "tests/unit/controlplane/table/owners_of.h"
@@ -29,6 +30,7 @@ struct asked {
 	char node[NODE_NAME_SIZE];
 	enum admin_method method;
 	char path[64];
+	bool asks_for_moves;
 	admin_relay_done_fn *done;
 	void *context;
 };
@@ -37,6 +39,7 @@ struct asked {
 static struct stage {
 	bool has_owner_expired;
 	bool lacks_majority;
+	const struct user *user;
 	struct membership *membership;
 	struct partition_map map;
 	enum cluster_phase phase;
@@ -212,7 +215,7 @@ int migrator_claim(struct migrator *migrator, uint32_t partition, char *error)
 }
 
 const struct member *recovery_find_unheard_server(const struct cluster *cluster, uint32_t partition,
-						 uint64_t *left_ms)
+						  uint64_t *left_ms)
 {
 	(void)cluster;
 	(void)partition;
@@ -246,11 +249,11 @@ void admin_relay_ask(struct admin_relay *relay, const struct node *to, enum admi
 	struct asked *asked = &stage.asked[stage.asked_count++];
 
 	(void)relay;
-	(void)body;
 	CU_ASSERT_FATAL(stage.asked_count <= ASKED_MAX);
 	strcpy(asked->node, to->name);
 	snprintf(asked->path, sizeof(asked->path), "%s", path);
 	asked->method = method;
+	asked->asks_for_moves = json_is_true(json_object_get(body, "move"));
 	asked->done = done;
 	asked->context = context;
 }
@@ -414,7 +417,9 @@ static void stage_fini(void)
 static int call(const struct admin_route *routes, enum admin_method method, const char *path,
 		json_t *body)
 {
-	struct admin_request request = { .method = method, .path = path, .body = body };
+	struct admin_request request = {
+		.method = method, .path = path, .body = body, .user = stage.user
+	};
 	const struct admin_route *route = admin_route_find(routes, method, path, &request.rest);
 
 	json_decref(stage.reply.json);
@@ -480,6 +485,32 @@ static void only_sizes_that_can_be_added_up_are_taken(void)
 	stage_fini();
 }
 
+/* Returns the status for a request with "move", after the planner has given its answer. */
+static int ask_for_moves(enum user_right right, bool needs_moves)
+{
+	const struct user user = { .right = (uint8_t)right, .has_all_keys = true };
+	json_t *room = json_pack("{sb}", "needs_moves", needs_moves);
+
+	stage_init();
+	stage.user = &user;
+	call(migration_routes, ADMIN_POST, "/v1/cluster/restore-room",
+	     json_pack("{sb}", "move", true));
+	stage.user = NULL;
+	CU_ASSERT_EQUAL_FATAL(stage.asked_count, 1);
+	CU_ASSERT_EQUAL(stage.asked[0].asks_for_moves, right == USER_ADMIN);
+	stage.asked[0].done(stage.asked[0].context, 200, room);
+	json_decref(room);
+	stage_fini();
+	return stage.reply.status;
+}
+
+static void only_an_admin_moves_partitions_for_a_restore(void)
+{
+	CU_ASSERT_EQUAL(ask_for_moves(USER_ADMIN, true), 200);
+	CU_ASSERT_EQUAL(ask_for_moves(USER_WRITE, true), 403);
+	CU_ASSERT_EQUAL(ask_for_moves(USER_WRITE, false), 200);
+}
+
 /* ---- keys ---- */
 
 uint64_t gossip_cluster_id(const struct gossip *gossip)
@@ -519,9 +550,10 @@ static void a_partition_that_is_not_served_is_asked_for_again(void)
 	CU_ASSERT_STRING_EQUAL(json_string_value(json_object_get(stage.reply.json, "next")),
 			       "3.2.9.1");
 	CU_ASSERT(json_integer_value(json_object_get(stage.reply.json, "retry_after_ms")) > 0);
-	CU_ASSERT_EQUAL(call(migration_relay_routes, ADMIN_GET, "/v1/keys",
-			     json_pack("{ss ss sb}", "after", "40.0.0.0", "prefix", "", "count", true)),
-			200);
+	CU_ASSERT_EQUAL(
+		call(migration_relay_routes, ADMIN_GET, "/v1/keys",
+		     json_pack("{ss ss sb}", "after", "40.0.0.0", "prefix", "", "count", true)),
+		200);
 	CU_ASSERT_STRING_EQUAL(json_string_value(json_object_get(stage.reply.json, "next")),
 			       "40.0.0.0");
 	stage_fini();
@@ -529,8 +561,8 @@ static void a_partition_that_is_not_served_is_asked_for_again(void)
 
 static void a_list_that_is_asked_for_wrongly_says_what_is_expected(void)
 {
-	static const char *const queries[] = { "after=64.0.0.0", "after=x", "prefix=a%00b", "count=2",
-					       "limit=7" };
+	static const char *const queries[] = { "after=64.0.0.0", "after=x", "prefix=a%00b",
+					       "count=2", "limit=7" };
 
 	stage_init();
 	for (size_t i = 0; i < sizeof(queries) / sizeof(queries[0]); i++)
@@ -739,10 +771,10 @@ static void nothing_is_claimed_that_a_dead_node_may_serve(void)
 		CU_ASSERT_EQUAL(claim(claim_of(7)), 409);
 		CU_ASSERT_TRUE(says("c does not answer, but if it is only cut off it may still "
 				    "serve the partition for 7 s"));
-		CU_ASSERT_EQUAL(json_integer_value(json_object_get(
-					json_object_get(stage.reply.json, "error"),
-					"retry_after_s")),
-				7);
+		CU_ASSERT_EQUAL(
+			json_integer_value(json_object_get(
+				json_object_get(stage.reply.json, "error"), "retry_after_s")),
+			7);
 		CU_ASSERT_EQUAL(stage.reply.header_count, 1);
 	}
 	stage.served_ms = CLUSTER_NEVER;
@@ -984,6 +1016,7 @@ static void the_planner_answers_about_load(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(only_an_admin_moves_partitions_for_a_restore),
 		UNIT_TEST(only_sizes_that_can_be_added_up_are_taken),
 		UNIT_TEST(keys_are_asked_of_the_node_that_owns_their_partition),
 		UNIT_TEST(a_partition_that_is_not_served_is_asked_for_again),
