@@ -49,7 +49,9 @@ static enum snapshot_outcome read_bytes(struct snapshot_reader *reader, uint64_t
 					size_t size)
 {
 	while (size > 0) {
-		ssize_t got = pread(reader->fd, bytes, size, (off_t)at);
+		ssize_t got = reader->input
+				      ? reader->input->read(reader->input->context, bytes, size, at)
+				      : pread(reader->fd, bytes, size, (off_t)at);
 
 		if (got < 0 && errno == EINTR)
 			continue;
@@ -136,10 +138,19 @@ static enum snapshot_outcome read_head(struct snapshot_reader *reader)
 
 enum snapshot_outcome snapshot_reader_open(struct snapshot_reader *reader, const char *path)
 {
-	enum snapshot_outcome outcome;
+	return snapshot_reader_open_input(reader, path, NULL);
+}
 
-	*reader = (struct snapshot_reader){ .fd = -1 };
-	outcome = open_file(reader, path);
+enum snapshot_outcome snapshot_reader_open_input(struct snapshot_reader *reader, const char *path,
+						 const struct snapshot_input *input)
+{
+	enum snapshot_outcome outcome = SNAPSHOT_GOOD;
+
+	*reader = (struct snapshot_reader){ .fd = -1, .input = input };
+	if (input)
+		reader->file_size = input->size;
+	else
+		outcome = open_file(reader, path);
 	if (outcome == SNAPSHOT_GOOD)
 		outcome = read_head(reader);
 	reader->at = reader->head.head_size;

@@ -5,6 +5,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "storage/snapshot_format.h"
 
@@ -19,6 +20,13 @@ bool snapshot_buffer_hold(struct snapshot_buffer *buffer, size_t size);
 
 #define SNAPSHOT_PROBLEM_SIZE 192u
 
+/* These are the bytes of a snapshot that is not in a plain file. 'read' works like pread(). */
+struct snapshot_input {
+	ssize_t (*read)(void *context, uint8_t *bytes, size_t size, uint64_t at);
+	void *context;
+	uint64_t size;
+};
+
 /* Thread safety: none. */
 struct snapshot_reader {
 	struct snapshot_head head; /* all 0 while is_head_lost */
@@ -27,6 +35,8 @@ struct snapshot_reader {
 	char problem
 		[SNAPSHOT_PROBLEM_SIZE]; /* after each outcome but GOOD and NONE: half a sentence, "it is too short" */
 
+	/* Unless this is NULL, it is read instead of 'fd'. */
+	const struct snapshot_input *input;
 	int fd;
 	bool is_head_lost; /* sections are found by themselves then */
 	uint64_t end;      /* of the sections that snapshot_reader_next() returns */
@@ -52,6 +62,9 @@ struct snapshot_info {
 
 /* Opens the file at 'path'. GOOD; DAMAGED: its head is lost, and what can be found can still be read; else there is nothing to close. */
 enum snapshot_outcome snapshot_reader_open(struct snapshot_reader *reader, const char *path);
+/* The same, but unless 'input' is NULL, it borrows and reads that instead of the file. */
+enum snapshot_outcome snapshot_reader_open_input(struct snapshot_reader *reader, const char *path,
+						 const struct snapshot_input *input);
 void snapshot_reader_close(struct snapshot_reader *reader);
 
 /* Fills '*info', which the caller frees whatever came out: GOOD, UNREADABLE, TOO_NEW or DAMAGED. */

@@ -84,7 +84,8 @@ static void take_sections(struct pass *pass)
 enum snapshot_outcome snapshot_salvage(struct snapshot_salvage *salvage, const char *path)
 {
 	struct pass pass = { .salvage = salvage };
-	enum snapshot_outcome outcome = snapshot_reader_open(&pass.reader, path);
+	enum snapshot_outcome outcome =
+		snapshot_reader_open_input(&pass.reader, path, salvage->input);
 
 	salvage->head = pass.reader.head;
 	salvage->items = 0;

@@ -13,6 +13,8 @@ struct snapshot_salvage {
 	/* Called for each partition that the file has. May be NULL. */
 	void (*take_partition)(void *context, uint32_t partition);
 	void *context;
+	/* Unless this is NULL, it is read instead of the file. */
+	const struct snapshot_input *input;
 
 	/* The result: */
 	struct snapshot_head head; /* all 0 if it is damaged */

@@ -320,7 +320,7 @@ static enum ctl_exit restore_from(struct restore *restore, bool only_prepares)
 
 	restore_sections_init(&restore->sections, restore->fd, count_sections(restore));
 	if (restore_sections_is_pipe(&restore->sections) && !only_prepares) {
-		restore->sections.spool = pipe_spool_create(restore->fd);
+		restore->sections.spool = pipe_spool_create(restore->fd, false);
 		if (!restore->sections.spool)
 			return command_fail(ctl, CTL_ERROR, "out of memory");
 	}
@@ -375,7 +375,8 @@ const struct command commands_backup[] = {
 	  "A key that the cluster has stays as it is, unless --overwrite is given. Keys that were "
 	  "deleted since the backup return.\n"
 	  "First the file is verified, and the room is checked. Partitions move if they would not "
-	  "fit otherwise. --prepare does only that, and stores nothing. A pipe is copied to "
+	  "fit otherwise, which needs the right admin. "
+	  "--prepare does only that, and stores nothing. A pipe is copied to "
 	  "$TMPDIR or /var/tmp for that; without space there, give it to --prepare first.\n"
 	  "The exit code is 0 only if the restore is complete. After a failure, run it again.\n",
 	  run_restore, COMMAND_CHANGES },

@@ -164,12 +164,12 @@ static enum ctl_exit run_save(struct ctl *ctl, int argc, char **argv)
 
 /* ---- files ---- */
 
-static void read_member(const char *path, char member[NODE_NAME_SIZE])
+static void read_member(const struct snapshot_spool *spool, char member[NODE_NAME_SIZE])
 {
 	struct snapshot_info info = { 0 };
 	struct snapshot_reader reader;
 
-	if (snapshot_reader_open(&reader, path) == SNAPSHOT_GOOD)
+	if (snapshot_reader_open_input(&reader, spool->path, spool->input) == SNAPSHOT_GOOD)
 		snapshot_reader_info(&reader, &info);
 	if (!info.cluster || !state_sender_name(info.cluster, info.cluster_size, member))
 		member[0] = '\0';
@@ -187,10 +187,12 @@ static enum ctl_exit read_file(struct ctl *ctl, struct snapshot_salvage *salvage
 	enum ctl_exit code = snapshot_spool_open(&spool, ctl, path);
 	enum snapshot_outcome outcome = SNAPSHOT_NONE;
 
+	salvage->input = spool.input;
 	if (code == CTL_OK)
 		outcome = snapshot_salvage(salvage, spool.path);
 	if (member && outcome == SNAPSHOT_GOOD)
-		read_member(spool.path, member);
+		read_member(&spool, member);
+	salvage->input = NULL;
 	snapshot_spool_close(&spool);
 	if (code != CTL_OK)
 		return code;
@@ -324,7 +326,7 @@ static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
 
 #define PIPE_DETAILS                                                                               \
 	"FILE may be a pipe, or - for standard input. A pipe is copied to $TMPDIR or /var/tmp "    \
-	"first.\n"
+	"first. The copy is encrypted, and takes half of the free space at most.\n"
 
 const struct command commands_snapshots[] = {
 	{ "snapshot save", "", "save the items of all nodes to their disks, and wait for it",
@@ -343,7 +345,7 @@ const struct command commands_snapshots[] = {
 	  "Use godwitctl backup for that.\n" PIPE_DETAILS,
 	  run_check, COMMAND_LOOKS },
 	{ "snapshot export", "FILE", "print the items of a snapshot file, a line of JSON each",
-	  "  godwitctl snapshot export FILE | godwitctl import\n"
+	  "  godwitctl snapshot export FILE | godwitctl import --keep\n"
 	  "Needs no node. Of a damaged file it prints what can be read, and exits with "
 	  "1.\n" PIPE_DETAILS,
 	  run_export, COMMAND_LOOKS },

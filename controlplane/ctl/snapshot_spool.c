@@ -3,6 +3,7 @@
 #include "controlplane/ctl/snapshot_spool.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -29,50 +30,55 @@ static uint64_t size_max_of(const uint8_t *start, size_t size)
 	}
 }
 
-static bool write_all(int fd, const uint8_t *bytes, size_t size)
+static ssize_t read_copy(void *context, uint8_t *bytes, size_t size, uint64_t at)
 {
-	while (size > 0) {
-		ssize_t written = write(fd, bytes, size);
-
-		if (written < 0)
-			return false;
-		bytes += written;
-		size -= (size_t)written;
-	}
-	return true;
+	return pipe_spool_read_at(context, bytes, size, at);
 }
 
-/* False: it could not be written. */
-static bool copy(FILE *from, int to)
+/* Returns 0 or an errno. */
+static int fill_copy(struct snapshot_input *copy)
 {
-	uint64_t copied = 0, size_max = 0;
+	uint64_t size_max = UINT64_MAX;
 	uint8_t piece[PIECE_SIZE];
-	size_t size;
+	bool has_head = false;
+	ssize_t got = 0;
 
-	while (copied <= size_max && (size = fread(piece, 1, sizeof(piece), from)) > 0) {
-		if (copied == 0)
-			size_max = size_max_of(piece, size);
-		if (!write_all(to, piece, size))
-			return false;
-		copied += size;
+	while (copy->size <= size_max &&
+	       (got = pipe_spool_read(copy->context, piece, PIECE_SIZE)) > 0) {
+		copy->size += (uint64_t)got;
+		if (has_head || copy->size < PIECE_SIZE)
+			continue;
+		got = read_copy(copy->context, piece, PIECE_SIZE, 0);
+		size_max = got > 0 ? size_max_of(piece, (size_t)got) : 0;
+		has_head = true;
 	}
-	return true;
+	return got < 0 ? errno : 0;
 }
 
-static enum ctl_exit copy_to_file(struct snapshot_spool *spool, struct ctl *ctl, FILE *from)
+/* Unlike a backup, a snapshot cannot be read without a copy, so a folder in memory is used too. */
+static enum ctl_exit copy_to_file(struct snapshot_spool *spool, struct ctl *ctl, int pipe)
 {
-	spool->fd = pipe_spool_open_file();
-	if (spool->fd < 0 || !copy(from, spool->fd))
-		return command_fail(
-			ctl, CTL_ERROR,
-			"cannot copy the snapshot from the pipe to %s: %s; set TMPDIR to "
-			"a folder with room for it",
-			pipe_spool_folder(), strerror(errno));
-	if (ferror(from))
-		return command_fail(ctl, CTL_ERROR, "cannot read the pipe: %s", strerror(errno));
-	snprintf(spool->fd_path, sizeof(spool->fd_path), "/proc/self/fd/%d", spool->fd);
-	spool->path = spool->fd_path;
-	return CTL_OK;
+	struct pipe_spool *kept = pipe_spool_create(pipe, true);
+	int error;
+
+	if (!kept)
+		return command_fail(ctl, CTL_ERROR, "out of memory");
+	spool->copy = (struct snapshot_input){ .read = read_copy, .context = kept };
+	spool->input = &spool->copy;
+	if (pipe_spool_place(kept) == PIPE_SPOOL_IN_MEMORY)
+		command_fail(ctl, CTL_OK,
+			     "warning: the copy of the pipe in %s takes memory, which a node may "
+			     "need; set TMPDIR to a folder on a disk",
+			     pipe_spool_folder());
+	error = pipe_spool_place(kept) == PIPE_SPOOL_NOWHERE ? ENOSPC : fill_copy(&spool->copy);
+	if (error == ENOSPC)
+		return command_fail(ctl, CTL_ERROR,
+				    "cannot copy the snapshot from the pipe to %s: set TMPDIR to a "
+				    "writable folder with twice its size free, or name the file",
+				    pipe_spool_folder());
+	return error == 0
+		       ? CTL_OK
+		       : command_fail(ctl, CTL_ERROR, "cannot read the pipe: %s", strerror(error));
 }
 
 enum ctl_exit snapshot_spool_open(struct snapshot_spool *spool, struct ctl *ctl, const char *name)
@@ -80,25 +86,24 @@ enum ctl_exit snapshot_spool_open(struct snapshot_spool *spool, struct ctl *ctl,
 	bool is_input = strcmp(name, "-") == 0 || strcmp(name, "/dev/stdin") == 0;
 	enum ctl_exit code;
 	struct stat about;
-	FILE *from;
+	int from;
 
-	*spool = (struct snapshot_spool){ .path = is_input ? "/dev/stdin" : name, .fd = -1 };
+	*spool = (struct snapshot_spool){ .path = is_input ? "/dev/stdin" : name };
 	if (stat(spool->path, &about) != 0 ||
 	    (!S_ISFIFO(about.st_mode) && !S_ISSOCK(about.st_mode)))
 		return CTL_OK;
 	if (is_input)
-		return copy_to_file(spool, ctl, stdin);
-	from = fopen(name, "re");
-	if (!from)
+		return copy_to_file(spool, ctl, STDIN_FILENO);
+	from = open(name, O_RDONLY | O_CLOEXEC);
+	if (from < 0)
 		return command_fail(ctl, CTL_ERROR, "%s: it cannot be opened: %s", name,
 				    strerror(errno));
 	code = copy_to_file(spool, ctl, from);
-	fclose(from);
+	close(from);
 	return code;
 }
 
 void snapshot_spool_close(struct snapshot_spool *spool)
 {
-	if (spool->fd >= 0)
-		close(spool->fd);
+	pipe_spool_destroy(spool->copy.context);
 }

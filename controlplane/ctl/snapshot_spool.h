@@ -4,14 +4,16 @@
 #define CONTROLPLANE_CTL_SNAPSHOT_SPOOL_H
 
 #include "controlplane/ctl/command.h"
+#include "storage/snapshot_reader.h"
 
 struct snapshot_spool {
 	const char *path; /* to read from */
-	int fd;           /* of the copy, which has no name; -1 = none was needed */
-	char fd_path[32];
+	/* If that is a pipe, this reads its copy. Otherwise it is NULL. */
+	const struct snapshot_input *input;
+	struct snapshot_input copy;
 };
 
-/* 'name' is a file, a pipe, or "-" for standard input. The copy is in $TMPDIR or /var/tmp. Close it whatever the outcome is. */
+/* 'name' is a file, a pipe, or "-" for standard input. pipe_spool.h describes the copy. Close it whatever the outcome is. */
 enum ctl_exit snapshot_spool_open(struct snapshot_spool *spool, struct ctl *ctl, const char *name);
 void snapshot_spool_close(struct snapshot_spool *spool);
 
