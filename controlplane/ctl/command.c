@@ -10,15 +10,24 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "controlplane/ctl/url_login.h"
 #include "controlplane/util/printable.h"
 
 static void print_line(struct ctl *ctl, const char *format, va_list arguments)
 {
+	char *text;
+
+	if (vasprintf(&text, format, arguments) < 0)
+		return;
+	for (char **word = ctl->words; word && *word; word++)
+		url_login_hide(text, *word);
+	/* These two may come from the environment. */
+	url_login_hide(text, ctl->admin);
+	url_login_hide(text, ctl->server);
 	flockfile(ctl->err);
-	fputs("godwitctl: ", ctl->err);
-	printable_vprint(ctl->err, format, arguments);
-	fputc('\n', ctl->err);
+	printable_line(ctl->err, "godwitctl: %s", text);
 	funlockfile(ctl->err);
+	free(text);
 }
 
 enum ctl_exit command_usage(struct ctl *ctl, const char *format, ...)
