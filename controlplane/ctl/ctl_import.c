@@ -8,6 +8,7 @@
 
 #include "controlplane/ctl/item_arguments.h"
 #include "controlplane/ctl/source/source_command.h"
+#include "controlplane/ctl/source/source_url.h"
 
 static enum ctl_exit fail_to_read(struct ctl *ctl, const struct import_job *job)
 {
@@ -82,7 +83,13 @@ static void print_notes(struct ctl *ctl, const struct import_job *job)
 			     reader->unknown[i].line, reader->unknown[i].name,
 			     i + 1 == ITEM_READER_UNKNOWN_MAX ? ", and further ones are not named"
 							      : "");
-	if (job->writes.expired > 0)
+	if (job->writes.keeps_present)
+		command_fail(ctl, CTL_OK,
+			     "%" PRIu64
+			     " of the items changed nothing, because their keys exist or "
+			     "they had expired",
+			     job->writes.kept + job->writes.expired);
+	else if (job->writes.expired > 0)
 		command_fail(ctl, CTL_OK,
 			     "%" PRIu64
 			     " of the items had expired, so their keys are deleted in the "
@@ -107,8 +114,8 @@ static enum ctl_exit import_from(struct transfer *transfer, struct import_job *j
 	if (code != CTL_OK)
 		command_fail(ctl, code,
 			     "to continue, give the same input to: godwitctl import --from-line "
-			     "%" PRIu64,
-			     job->writes.stop_line);
+			     "%" PRIu64 "%s",
+			     job->writes.stop_line, job->writes.keeps_present ? " --keep" : "");
 	progress_end(&job->writes.progress, job->writes.failed);
 	return code;
 }
@@ -116,13 +123,16 @@ static enum ctl_exit import_from(struct transfer *transfer, struct import_job *j
 static enum ctl_exit import_input(struct ctl *ctl, int argc, char **argv)
 {
 	const char *from = command_take_option(&argc, argv, "--from-line");
-	struct import_job job = { 0 };
+	struct import_job job = { .writes.keeps_present =
+					  command_take_word(&argc, argv, "--keep") };
 	struct transfer *transfer;
 	enum ctl_exit code;
 	int64_t line = 1;
 
 	if (from && (!item_number_read(from, &line) || line < 1))
 		return command_usage(ctl, "--from-line %s: expected a number from 1", from);
+	if (argc > 1 && source_url_is_likely(argv[1]))
+		return command_usage(ctl, "a URL needs --from before it");
 	if (argc > 1)
 		return command_usage(
 			ctl, "unexpected argument '%s': items come from standard input", argv[1]);
@@ -145,7 +155,7 @@ static enum ctl_exit run_import(struct ctl *ctl, int argc, char **argv)
 }
 
 const struct command commands_import[] = {
-	{ "import", "[--from-line N] [--from URL]",
+	{ "import", "[--keep] [--from-line N] [--from URL] [--prefix PREFIX]",
 	  "store the lines of an export, or copy from Valkey or memcached",
 	  "Each item on standard input is an object of JSON with these members:\n"
 	  "  key, or key_base64      1 to 250 bytes\n"
@@ -157,6 +167,8 @@ const struct command commands_import[] = {
 	  "ignored\n"
 	  "  flags                   optional: client flags, 0 to 4294967295\n"
 	  "Of lines with the same key the last one counts. One that has expired deletes its key.\n"
+	  "With --keep, no item that the cluster has is replaced or deleted, and any one of the "
+	  "lines with the same key counts.\n"
 	  "The exit code is 0 only if every line was read and stored. After a failure the command\n"
 	  "stops, and names the line to continue with.\n"
 	  "With --from it copies a running Valkey, Redis, a cluster of them, or memcached. That "
@@ -164,12 +176,15 @@ const struct command commands_import[] = {
 	  "  --from URL        redis://[USER@]HOST[:PORT][/DATABASE], valkey:// or\n"
 	  "                    memcached://, with a final s for TLS; may be repeated\n"
 	  "  --check           copy nothing; name the keys and commands that would fail\n"
-	  "  --keep            do not replace items that the cluster has\n"
-	  "  --delete-missing  delete the cluster's items that the source does not give\n"
+	  "  --prefix PREFIX   copy and delete only keys that begin so; may be repeated\n"
+	  "  --delete-missing  delete the cluster's items that the source lacks, also\n"
+	  "                    those that your programs have written to the cluster\n"
+	  "  --no-room-check   do not check first that the items fit into a store\n"
 	  "  --from-password-file FILE   the source's password\n"
 	  "  --from-ca-file FILE         who may sign its certificate\n"
 	  "  --from-cert-file FILE, --from-key-file FILE   a client certificate for it\n"
-	  "Run it again to bring what has changed. Each key that is left out is named, and makes "
+	  "Run it again to bring what has changed, but only with --keep once programs write to "
+	  "the cluster. Each key that is left out is named, and makes "
 	  "the exit code 1.\n",
 	  run_import, COMMAND_CHANGES },
 	{ 0 },

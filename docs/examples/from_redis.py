@@ -2,23 +2,28 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Copies the strings and hashes of one database from Redis to Godwit, with their times to live.
 
-Keys that Godwit has already are skipped and counted. No run removes a key that Redis has lost since an earlier run.
+Keys that the target has already are skipped and counted. Only --delete-missing removes keys that the source lacks.
 Each key that cannot be copied, such as a list, is named, and makes the exit code 1. So does a cluster whose slots move meanwhile.
 Other databases with keys are named too. It also copies back from Godwit. For the way in, godwitctl import --from does more.
 """
 import argparse
 import collections
+import ctypes
 import functools
 import itertools
+import os
+import pathlib
+import re
 import sys
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, NoReturn
 
 import redis  # type: ignore[import]
 
 BATCH = 100
 DATABASES = 16
 FIELDS_MAX = 1000
+VALUE_SIZE_MAX = 1 << 20
 
 
 @functools.cache
@@ -136,37 +141,103 @@ def count_keys(source: Any) -> dict[int, int]:
         return {}
 
 
-def copy_server(source: Any, target: Any, replaces: bool, counts: collections.Counter[str]) -> None:
+def list_keys(server: Any, prefixes: list[bytes]) -> Iterator[list[bytes]]:
+    all_keys = (key for key in server.scan_iter(count=BATCH) if not prefixes or key.startswith(tuple(prefixes)))
+    while keys := list(itertools.islice(all_keys, BATCH)):
+        yield keys
+
+
+def stored_size(value: bytes | dict[bytes, bytes]) -> int:
+    if isinstance(value, bytes):
+        return len(value)
+    return sum(len(f"${len(word)}\r\n\r\n") + len(word) for pair in value.items() for word in pair)
+
+
+def delete_missing(source: Any, target: Any, prefixes: list[bytes]) -> int:
+    """Deletes the keys that the source says it lacks. One that Godwit cannot hold, such as a list, has never moved, and stays."""
+    count = 0
+    for keys in list_keys(target, prefixes):
+        questions = source.pipeline(transaction=False)
+        for key in keys:
+            questions.exists(key)
+        missing = [key for key, exists in zip(keys, questions.execute()) if not exists]
+        for key, value, _ in read(target, missing):
+            if isinstance(value, Exception) or stored_size(value) > VALUE_SIZE_MAX:
+                print(f"{key!r} stays, because it may never have been in Godwit", file=sys.stderr)
+            else:
+                count += target.delete(key)
+    return count
+
+
+def copy_server(source: Any, target: Any, prefixes: list[bytes], replaces: bool, counts: collections.Counter[str]) -> None:
     for number, count in count_keys(source).items():
         if count and number != int(source.connection_pool.connection_kwargs.get("db", 0)):
             print(f"database {number} has {count} keys, which this run does not copy", file=sys.stderr)
-    all_keys = source.scan_iter(count=BATCH)
-    while keys := list(itertools.islice(all_keys, BATCH)):
+    for keys in list_keys(source, prefixes):
         for key, result in copy(source, target, keys, replaces):
             counts["failed" if isinstance(result, Exception) else "copied" if result else "skipped"] += 1
             if isinstance(result, Exception):
                 print(f"{key!r}: {result}", file=sys.stderr)
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
+def hide_logins(text: bytes) -> bytes:
+    return re.sub(rb"(?<=://)[^\0]*(?=@)|(?<=password=)[^\0&]*", lambda login: b"*" * len(login[0]), text)
+
+
+def hide_command_line() -> None:
+    """Other accounts can read the arguments. On Linux, fields 48 and 49 of this file say where they are."""
+    if (stat := pathlib.Path("/proc/self/stat")).exists():
+        start, end = map(int, stat.read_bytes().rpartition(b")")[2].split()[45:47])
+        ctypes.memmove(start, hide_logins(ctypes.string_at(start, end - start)), end - start)
+
+
+class Parser(argparse.ArgumentParser):
+    def error(self, message: str) -> NoReturn:
+        super().error(os.fsdecode(hide_logins(os.fsencode(message))))
+
+
+def connect(url: str) -> Any:
+    try:
+        return redis.Redis.from_url(url)
+    except ValueError:  # Its text may have a part of the password.
+        raise ValueError("expected a URL like redis://USER:PASSWORD@HOST:PORT/0, with %2F for a / in the password") from None
+
+
+def read_arguments() -> argparse.Namespace:
+    parser = Parser(description=__doc__)
     parser.add_argument("source", help="such as redis://OLD:6379/0")
     parser.add_argument("target", help="such as redis://NODE:6379/0")
-    parser.add_argument("--replace", action="store_true", help="also copy the keys that Godwit has already")
+    parser.add_argument("--replace", action="store_true", help="also copy the keys that the target has already")
+    parser.add_argument("--prefix", action="append", default=[], type=os.fsencode, help="only keys that begin so; may be repeated")
+    parser.add_argument("--delete-missing", action="store_true", help="delete the target's keys of these prefixes that the source lacks")
     arguments = parser.parse_args()
-    source, target = redis.Redis.from_url(arguments.source), redis.Redis.from_url(arguments.target)
+    if arguments.delete_missing and not arguments.prefix:
+        parser.error("--delete-missing needs a --prefix for the keys that have moved, or --prefix '' if all have")
+    return arguments
+
+
+def main() -> int:
+    hide_command_line()
+    arguments = read_arguments()
+    source, target = connect(arguments.source), connect(arguments.target)
     primaries = find_primaries(source) if ask(source, "cluster").get("cluster_enabled") else []
+    if primaries and arguments.delete_missing:
+        raise ValueError("--delete-missing needs a source that answers for all keys, such as Godwit's port without cluster mode")
     slots, evicted = read_slots(primaries), ask(target, "stats").get("evicted_keys")
     counts: collections.Counter[str] = collections.Counter()
     for server in primaries or [source]:
-        copy_server(server, target, arguments.replace, counts)
+        copy_server(server, target, arguments.prefix, arguments.replace, counts)
     print(f"{counts['copied']} keys copied, {counts['failed']} failed")
     if counts["skipped"]:
-        print(f"{counts['skipped']} keys skipped, because Godwit has them, perhaps with older values: --replace copies them too")
+        print(f"{counts['skipped']} keys skipped, because Godwit has them, with older or newer values: --replace overwrites them")
     if slots != read_slots(primaries) or any(b"[" in line for line in slots):
         raise ValueError("slots have moved meanwhile, so keys may be missing: use godwitctl import --from")
     if ask(target, "stats").get("evicted_keys") != evicted:
         raise ValueError("the target is full, and has evicted keys meanwhile")
+    if arguments.delete_missing:
+        if counts["failed"] or not counts["copied"] + counts["skipped"]:
+            raise ValueError("nothing was deleted, because keys have failed, or the source has none with such a prefix")
+        print(f"{delete_missing(source, target, arguments.prefix)} keys deleted")
     return 1 if counts["failed"] else 0
 
 

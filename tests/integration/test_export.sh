@@ -103,6 +103,33 @@ test_a_snapshot_is_read_from_a_pipe() {
 	expect_match "message" "$(cat "$WORK/output")" 'not a snapshot'
 	expect_equal "exit code without a folder" "$(echo | TMPDIR=$WORK/none code_of "$GODWITCTL" snapshot check -)" 5
 	expect_match "message" "$(cat "$WORK/output")" 'set TMPDIR'
+	expect_equal "exit code without room" "$(ulimit -f 100 && code_of "$GODWITCTL" snapshot check <(cat "$WORK/snapshot"))" 5
+}
+
+test_the_copy_of_a_piped_snapshot_is_encrypted() {
+	local pid copy
+	start --set storage.snapshot="$WORK/snapshot"
+	printf 'readable%.0s' {1..40000} | ctl a set large - >/dev/null
+	node_stop a
+	mkfifo "$WORK/pipe"
+	"$GODWITCTL" snapshot check "$WORK/pipe" >"$WORK/output" &
+	pid=$!
+	{
+		cat "$WORK/snapshot"
+		copy=$(find "/proc/$pid/fd" -lname '*/godwit-* (deleted)')
+		cp "$copy" "$WORK/copy"
+	} >"$WORK/pipe"
+	wait $pid
+	test -s "$WORK/copy"
+	expect_equal "readable values" "$(grep -ac readable "$WORK/copy")" 0
+}
+
+test_an_import_with_keep_only_adds() {
+	start
+	printf '{"key":"%s","value":"new"}\n' a b | ctl a import 2>"$WORK/output"
+	expect_equal "exit code" "$(printf '{"key":"%s","value":"old"%s}\n' a '' b ',"expires_at_ms":1000000000000' c '' d bad | code_of ctl a import --keep)" 5
+	expect_match "messages" "$(cat "$WORK/output")" '2 of the items changed nothing.*--from-line 4 --keep'
+	expect_equal "values" "$(ctl a get a) $(ctl a get b) $(ctl a get c)" "new new old"
 }
 
 test_times_to_live_of_years() {

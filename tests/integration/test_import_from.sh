@@ -61,9 +61,10 @@ test_what_does_not_fit_godwit_is_named() {
 	local reason
 	net_create a
 	start_old --databases 32
-	printf '%s\n' 'set good 1' 'lpush queue a' "hset wide $(seq -s ' ' 2002)" 'setrange huge 2000000 x' 'eval return 0' 'select 20' 'set far 1' | old >"$WORK/output"
+	printf '%s\n' 'set good 1' 'lpush queue a' "hset wide $(seq -s ' ' 2002)" 'setrange huge 2000000 x' 'eval return 0' multi exec 'select 20' 'set far 1' | old >"$WORK/output"
 	lone_node
 	expect_outcome 1 'calls of lpush: Godwit lacks this.*eval: a script.*check has failed: 1 items would be copied' copy $OLD --check
+	expect_match "the check" "$(cat "$WORK/output")" 'multi: .*not changed atomically, even with one hash tag.*half done'
 	expect_equal "keys after a check" "$(at 1 keys)" ""
 	expect_outcome 1 'is incomplete: 1 items copied.* 4 left out' copy $OLD
 	for reason in 'queue: .*type list' 'wide: .*1000 fields' 'huge: .*value_size_max' 'far .database 20.: .*0 to 15'; do
@@ -99,7 +100,7 @@ test_a_second_pass_brings_changes_and_deletions() {
 	expect_outcome 0 '3 keys kept.*complete: 1 items' copy $OLD/0 --keep
 	expect_outcome 0 'gone: only the cluster.*would be copied' copy $OLD/0 --check --delete-missing
 	expect_equal "values" "$(cli mget changed gone | xargs)" "1 1"
-	expect_outcome 0 'gone: only the cluster.*--delete-missing.*4 of them over older' copy $OLD/0
+	expect_outcome 0 'gone: only the cluster.*and stay.*4 of them over older' copy $OLD/0
 	expect_outcome 0 '1 keys of the cluster.*were deleted' copy $OLD/0 --delete-missing
 	old flushall >"$WORK/output"
 	expect_outcome 5 'nothing was deleted' copy $OLD --delete-missing
@@ -114,7 +115,83 @@ test_a_small_target_is_an_error() {
 	with_python 'old.mset({key: bytes(5000) for key in range(5000)})'
 	expect_outcome 1 'do not fit.*check has failed' copy $OLD --check
 	expect_outcome 5 'has evicted.*import has failed' copy $OLD
-	expect_outcome 5 'memory is full.*import has failed' at 2 import --from $OLD
+	expect_outcome 5 'do not fit.*has stored nothing' at 2 import --from $OLD
+	expect_equal "keys" "$(at 2 keys)" ""
+	expect_outcome 0 'complete: 2222 items copied, 0 of' at 2 import --from $OLD --prefix 1 --prefix 2
+	expect_outcome 0 'complete: 2222 items copied, 2222 of' at 2 import --from $OLD --prefix 1 --prefix 2
+	with_python 'old.mset({key: bytes(20000) for key in range(1000, 2000)})'
+	expect_outcome 5 'do not fit.*has stored nothing' at 2 import --from $OLD --prefix 1
+	expect_outcome 5 'memory is full.*import has failed' at 2 import --from $OLD --no-room-check
+}
+
+test_only_keys_that_the_source_lacks_are_deleted() {
+	net_create a
+	lone_node --set memcached.listen=11211
+	start_old
+	printf '%s\n' 'set a:1 new' 'set a:secret new' 'lpush a:list x' 'set b:1 new' 'acl setuser copy on >word +@all ~a:[^s]*' | old >"$WORK/output"
+	printf 'set %s own\n' a:secret a:list a:gone b:own | cli >"$WORK/output"
+	expect_outcome 3 'this is Godwit' copy memcached://127.0.0.1 --delete-missing
+	expect_outcome 2 'must not be empty' copy $OLD --prefix '' --delete-missing
+	expect_outcome 0 'no pattern.* 0 items' copy $OLD --prefix 'a:*' --delete-missing
+	expect_outcome 1 '1 keys of the cluster.*were deleted.* 2 left out' copy redis://copy:word@127.0.0.1:6390 --prefix a: --delete-missing
+	expect_equal "keys" "$(at 1 keys | sort | xargs)" "a:1 a:list a:secret b:own"
+	cli del a:list a:secret >"$WORK/output"
+	expect_outcome 2 'needs a --prefix' from_redis redis://127.0.0.1 $OLD --delete-missing
+	expect_outcome 0 "a:list' stays.*1 keys deleted" from_redis redis://127.0.0.1 $OLD --prefix a: --replace --delete-missing
+	expect_equal "keys after the way back" "$(old keys '*' | sort | xargs)" "a:1 a:list b:1"
+}
+
+# hold_copy URL ARGUMENT...: the copy waits until its messages about the keys that it leaves out are read.
+hold_copy() {
+	(set -o pipefail && copy "$@" 2>&1 | held_pipe | tail -n 4) >"$WORK/held.log" &
+	HELD=$!
+	wait_until 20 test -e "$WORK/is-held"
+}
+
+# The keys late* appear behind the lists of both servers.
+test_a_broken_connection_and_a_partial_list_delete_nothing() {
+	net_create a
+	lone_node
+	start_old
+	start_server memcached 11211 memcached -u nobody -l 127.0.0.1
+	with_python 'old.eval("for n = 1, 3000 do redis.call(\"lpush\", ARGV[1] .. n, 1) redis.call(\"set\", n, n) end", 0, "x" * 200)'
+	printf '%s\n' 'set late1 old' 'set gone old' 'select 3' 'set late2 old' | cli >"$WORK/output"
+	hold_copy memcached://127.0.0.1 --from $OLD --delete-missing
+	printf 'set late1 0 0 3\r\nnew\r\nquit\r\n' | in_net a nc 127.0.0.1 11211 >"$WORK/output"
+	old -n 3 set late2 new >"$WORK/output"
+	expect_equal "closed connections" "$(old client kill type normal)" 1
+	expect_held_to_end 1 '1 keys of the cluster.*were deleted.* 3002 items copied.* 3000 left out'
+	expect_equal "values" "$(cli get late1) $(cli -n 3 get late2) $(cli exists gone)" "new new 0"
+}
+
+has_hidden_login() {
+	grep -qaF "redis://*********@127.0.0.1" "/proc/$1/cmdline"
+}
+
+test_a_password_is_not_shown() {
+	local words old_pid ctl_pid script_pid url=redis://:se@same1@127.0.0.1:6390
+	net_create a
+	for words in "import $url" "import --form=$url" "import --from $OLD $url" "$url" "restore $url" "--admin $url/0 status" "import :se@same1@host"; do
+		# shellcheck disable=SC2086
+		expect_match "exit code of $words" "$(code_of ctl a $words)" '[25]'
+		expect_equal "passwords in the output of $words" "$(grep -c same1 "$WORK/output")" 0
+	done
+	expect_outcome 2 'arguments: redis://\*+@127' from_redis $OLD $OLD $url
+	start_old --requirepass se@same1
+	old_pid=$!
+	kill -STOP $old_pid
+	ip netns exec "$(net_name a)" "$GODWITCTL" import --check --from=$url >"$WORK/output" 2>&1 &
+	ctl_pid=$!
+	ip netns exec "$(net_name a)" /usr/bin/python3 "$TOP/docs/examples/from_redis.py" $url $url/1 >"$WORK/script.log" &
+	script_pid=$!
+	wait_until 10 has_hidden_login $ctl_pid
+	wait_until 10 has_hidden_login $script_pid
+	# A suspended import goes on too.
+	kill -STOP $ctl_pid
+	wait_until 10 grep -q stopped /proc/$ctl_pid/status
+	kill -CONT $ctl_pid $old_pid
+	wait $ctl_pid
+	wait $script_pid
 }
 
 make_source_secrets() {
@@ -180,9 +257,8 @@ pipe = redis.RedisCluster("127.0.0.1", 7001).pipeline()
 for number in range(3000):
     pipe.set(f"key{number}", number).set(f"{{a}}{number}", number).set(f"{{c}}{number}", number).lpush(f"{{c}}{number:0200}", 1)
 pipe.execute()'
-	(set -o pipefail && copy redis://127.0.0.1:7001 2>&1 | held_pipe | tail -n 3) >"$WORK/held.log" &
-	HELD=$!
-	wait_until 20 test -e "$WORK/is-held"
+	printf 'set gone%s x\n' {1..20} | cli >"$WORK/output"
+	hold_copy redis://127.0.0.1:7001 --delete-missing
 }
 
 # The slot of {a} moves whole to the server that was scanned, and that of {c} stays half moved.

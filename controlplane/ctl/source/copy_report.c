@@ -37,7 +37,11 @@ static const char *limit_of(const struct resp_rule *rule)
 		return "a script may use one key, and only a part of Lua's libraries";
 	if (rule->verb == RESP_WATCH || strcmp(rule->name, "msetnx") == 0)
 		return "it takes one key";
-	if (rule->verb == RESP_MULTI || rule->verb == RESP_RENAME || rule->fold == RESP_FOLD_OK)
+	if (rule->verb == RESP_MULTI)
+		return "several keys need resp.several_keys, and are not changed atomically, even "
+		       "with one hash tag: other clients can see half of a transaction or write in "
+		       "between, and a failure can leave it half done";
+	if (rule->verb == RESP_RENAME || rule->fold == RESP_FOLD_OK)
 		return "several keys need resp.several_keys, and are not changed atomically";
 	return NULL;
 }
@@ -112,10 +116,7 @@ static void print_lines(const struct copy_report *report, const json_t *commands
 	print_counts(out, report->other_databases, "not read: the URL leaves out database ");
 	if (report->surplus > 0)
 		fprintf(out, "%" PRIu64 " keys of the cluster did not come from the source%s\n",
-			report->surplus,
-			report->deletes ? ", and were deleted"
-					: ", which may have deleted them: --delete-missing deletes "
-					  "them too");
+			report->surplus, report->deletes ? ", and were deleted" : ", and stay");
 	if (report->kept > 0)
 		fprintf(out,
 			"%" PRIu64

@@ -52,3 +52,11 @@ struct key_note *key_set_note(struct key_set *set, uint32_t space, const void *k
 	}
 	return note;
 }
+
+void key_set_forget_sources(struct key_set *set)
+{
+	for (size_t i = 0; i < set->capacity; i++) {
+		set->notes[i].source = 0;
+		set->notes[i].is_copied = false;
+	}
+}

@@ -31,4 +31,7 @@ struct key_set {
  */
 struct key_note *key_set_note(struct key_set *set, uint32_t space, const void *key, size_t size);
 
+/* Makes all notes as they were before any source was read. */
+void key_set_forget_sources(struct key_set *set);
+
 #endif

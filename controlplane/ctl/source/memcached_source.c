@@ -6,6 +6,7 @@
  * slow reader. No client library has these commands together with TLS.
  */
 #include <event2/http.h>
+#include <inttypes.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,8 +23,10 @@
 struct reading {
 	struct source *source;
 	struct source_stream stream;
-	/* Each listed key stands here behind a byte with its size. */
-	struct evbuffer *keys;
+	/* This collects the listed keys, in the form of struct source_keys. */
+	struct evbuffer *list;
+	/* These keys are yet to be read. */
+	struct source_keys keys;
 	char line[LINE_SIZE_MAX + 1];
 };
 
@@ -87,19 +90,51 @@ static bool log_in(struct reading *it)
 			      "give the user in the URL, and the password in --from-password-file");
 }
 
+static void take_stat(const struct reading *it, const char *start, uint64_t *number)
+{
+	if (line_begins(it, start))
+		*number = strtoull(it->line + strlen(start), NULL, 10);
+}
+
+/* Godwit's port lists only one node's keys, and gives hashes as strings. In a container the pid is
+ * always the same, so the time of the start identifies a process too.
+ */
+static bool identify(struct reading *it)
+{
+	char process[SOURCE_PROCESS_SIZE];
+	uint64_t pid = 0, time = 0, uptime = 0;
+	bool is_good = ask(it, "stats");
+
+	for (uint32_t i = 0; is_good && line_begins(it, "STAT ") && i < STATS_LINES_MAX; i++) {
+		if (line_begins(it, "STAT godwit_version "))
+			return source_stream_fail(&it->stream, SOURCE_TEXT_IS_GODWIT);
+		take_stat(it, "STAT curr_items ", &it->source->key_count);
+		take_stat(it, "STAT bytes ", &it->source->used_bytes);
+		take_stat(it, "STAT pid ", &pid);
+		take_stat(it, "STAT time ", &time);
+		take_stat(it, "STAT uptime ", &uptime);
+		is_good = read_line(it);
+	}
+	snprintf(process, sizeof(process), "%" PRIu64 " %" PRIu64, pid, time - uptime);
+	return is_good && source_expect_process(it->source, &it->stream, process);
+}
+
+/* Connects and does the work, unless that is NULL. After a broken connection it does both again. */
+static bool visit(struct reading *it, bool (*work)(struct reading *it))
+{
+	bool is_good;
+
+	it->source->broken_ms = 0;
+	do {
+		is_good = log_in(it) && identify(it) && (!work || work(it));
+		source_stream_close(&it->stream);
+	} while (!is_good && source_may_reconnect(it->source));
+	return is_good;
+}
+
 static bool survey(struct source *source)
 {
-	static const char items[] = "STAT curr_items ";
-	struct reading it = { .source = source };
-	bool is_good = log_in(&it) && ask(&it, "stats");
-
-	for (uint32_t i = 0; is_good && line_begins(&it, "STAT ") && i < STATS_LINES_MAX; i++) {
-		if (line_begins(&it, items))
-			source->key_count += strtoull(it.line + strlen(items), NULL, 10);
-		is_good = read_line(&it);
-	}
-	source_stream_close(&it.stream);
-	return is_good;
+	return visit(&(struct reading){ .source = source }, NULL);
 }
 
 /* ---- the list ---- */
@@ -113,8 +148,8 @@ static bool note_key(struct reading *it)
 	it->line[strcspn(it->line, " ")] = '\0';
 	key = evhttp_uridecode(it->line + strlen("key="), 0, &size);
 	is_good = key && size > 0 && size <= GODWIT_KEY_SIZE_MAX &&
-		  evbuffer_add(it->keys, &(uint8_t){ (uint8_t)size }, 1) == 0 &&
-		  evbuffer_add(it->keys, key, size) == 0;
+		  evbuffer_add(it->list, &(uint8_t){ (uint8_t)size }, 1) == 0 &&
+		  evbuffer_add(it->list, key, size) == 0;
 	free(key);
 	return is_good || fail_with_line(it, "that is no key, or this host has no memory for it");
 }
@@ -124,6 +159,7 @@ static bool list_keys(struct reading *it)
 {
 	const uint64_t end_ms = command_steady_ms() + SOURCE_PATIENCE_MS;
 
+	evbuffer_drain(it->list, SIZE_MAX);
 	for (;; command_pause(NULL, SOURCE_PAUSE_MS)) {
 		if (!ask(it, "lru_crawler metadump hash"))
 			return false;
@@ -221,38 +257,55 @@ static bool read_item(struct reading *it, struct source_item *found, uint64_t as
 	return true;
 }
 
+/* A key leaves 'it->keys' only when it has been read. memcached has no empty key. */
 static bool read_batch(struct reading *it)
 {
-	uint8_t keys[BATCH_KEYS][UINT8_MAX], sizes[BATCH_KEYS];
 	const uint64_t asked_ms = command_unix_ms();
+	struct source_item batch[BATCH_KEYS];
+	const uint8_t *at = it->keys.at;
 	uint32_t count = 0;
 
-	for (; count < BATCH_KEYS && evbuffer_remove(it->keys, &sizes[count], 1) == 1; count++) {
-		evbuffer_remove(it->keys, keys[count], sizes[count]);
-		ask_for_item(it->stream.output, keys[count], sizes[count]);
+	for (; count < BATCH_KEYS && at < it->keys.end; at += 1 + *at) {
+		batch[count] = (struct source_item){ .item = { .key = at + 1, .key_size = *at } };
+		if (*at > 0 && it->source->is_new(it->source, &batch[count]))
+			ask_for_item(it->stream.output, batch[count++].item.key, *at);
 	}
 	for (uint32_t i = 0; i < count; i++) {
-		struct source_item found = { .item = { .key = keys[i], .key_size = sizes[i] } };
+		if (!read_item(it, &batch[i], asked_ms) || it->source->is_stopped)
+			return false;
+		it->keys.at = batch[i].item.key + batch[i].item.key_size;
+		it->source->broken_ms = 0;
+	}
+	it->keys.at = at;
+	return true;
+}
 
-		if (!read_item(it, &found, asked_ms) || it->source->is_stopped)
+static bool read_batches(struct reading *it)
+{
+	while (it->keys.at != it->keys.end) {
+		if (!read_batch(it))
 			return false;
 	}
 	return true;
 }
 
+static bool read_keys(struct source *source, struct source_keys keys)
+{
+	return visit(&(struct reading){ .source = source, .keys = keys }, read_batches);
+}
+
 static bool read_all(struct source *source)
 {
-	struct reading it = { .source = source, .keys = evbuffer_new() };
-	bool is_good = log_in(&it) &&
-		       (it.keys || source_stream_fail(&it.stream, "out of memory")) &&
-		       list_keys(&it);
+	struct reading it = { .source = source, .list = evbuffer_new() };
+	bool is_good;
 
-	while (is_good && evbuffer_get_length(it.keys) > 0)
-		is_good = read_batch(&it);
-	if (it.keys)
-		evbuffer_free(it.keys);
-	source_stream_close(&it.stream);
+	snprintf(source->access.problem, SOURCE_PROBLEM_SIZE, "out of memory");
+	if (!it.list)
+		return false;
+	is_good = visit(&it, list_keys) && source_keys_view(&it.keys, it.list) &&
+		  visit(&it, read_batches);
+	evbuffer_free(it.list);
 	return is_good;
 }
 
-const struct source_reader source_of_memcached = { survey, read_all };
+const struct source_reader source_of_memcached = { survey, read_all, read_keys };

@@ -319,3 +319,22 @@ bool redis_fetch(struct source *source, struct redis_nodes *nodes, struct redis_
 		redis_nodes_close(nodes);
 	return is_good;
 }
+
+bool redis_fetch_named(struct source *source, struct redis_nodes *nodes, struct redis_link *link,
+		       struct source_keys *keys)
+{
+	struct batch batch = { .source = source, .nodes = nodes };
+	const uint8_t *at = keys->at;
+
+	for (; at < keys->end && batch.count < BATCH_KEYS; at += 1 + *at)
+		batch.fetches[batch.count++] = (struct fetch){
+			.found = { keys->database, { .key = at + 1, .key_size = *at }, NULL },
+			.link = link,
+		};
+	if (!run_batch(&batch)) {
+		redis_nodes_close(nodes);
+		return false;
+	}
+	keys->at = at;
+	return true;
+}

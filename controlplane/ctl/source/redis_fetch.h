@@ -12,4 +12,8 @@
 bool redis_fetch(struct source *source, struct redis_nodes *nodes, struct redis_link *link,
 		 const redisReply *keys);
 
+/* Does the same for one batch from the front of 'keys', and removes those if it succeeds. */
+bool redis_fetch_named(struct source *source, struct redis_nodes *nodes, struct redis_link *link,
+		       struct source_keys *keys);
+
 #endif

@@ -2,6 +2,8 @@
 /* It speaks version 2 of the protocol, which every server has. */
 #include "controlplane/ctl/source/redis_link.h"
 
+#include <sys/param.h>
+
 #include "controlplane/ctl/transfer.h"
 
 /* A hash tells its size only by being read. */
@@ -66,6 +68,7 @@ redisReply *redis_link_read(struct redis_link *link)
 bool redis_link_refuse(struct redis_link *link, const redisReply *reply, const char *command)
 {
 	const char *advice = "";
+	int size = 200;
 
 	if (reply->type != REDIS_REPLY_ERROR)
 		return source_stream_fail(&link->stream, "its reply to %s makes no sense", command);
@@ -74,11 +77,11 @@ bool redis_link_refuse(struct redis_link *link, const redisReply *reply, const c
 	if (redis_is_error(reply, "NOPERM"))
 		advice = "; the user needs ~* +@read +@connection +info +cluster|nodes "
 			 "+cluster|getkeysinslot";
-	/* The error about an unknown command repeats its arguments, which may be a password. */
-	return source_stream_fail(&link->stream, "it answers %s with '%.200s'%s", command,
-				  redis_is_error(reply, "ERR unknown command") ? "unknown command"
-									       : reply->str,
-				  advice);
+	/* An error may repeat the arguments in quotes, and those of AUTH are the password. */
+	if (strcmp(command, "AUTH") == 0)
+		size = MIN(size, (int)strcspn(reply->str, "'`\":"));
+	return source_stream_fail(&link->stream, "it answers %s with '%.*s'%s", command, size,
+				  reply->str, advice);
 }
 
 redisReply *redis_link_expect(struct redis_link *link, int type, const char *command)

@@ -12,6 +12,7 @@
 #include "controlplane/ctl/transfer.h"
 
 #define SCAN_COUNT 1000
+#define CURSOR_SIZE 64u
 #define ROUND_MS 100u
 
 enum slot_state { SLOT_OPEN, SLOT_LISTED, SLOT_DONE };
@@ -22,6 +23,8 @@ struct reading {
 	/* This has the number of keys of each database, by its number. */
 	json_t *databases;
 	uint32_t database;
+	/* These keys are yet to be asked for by name. */
+	struct source_keys named;
 	struct redis_slot before[WIRE_SLOT_COUNT];
 	struct redis_slot after[WIRE_SLOT_COUNT];
 	uint8_t states[WIRE_SLOT_COUNT];
@@ -60,26 +63,48 @@ static bool add_info(struct redis_link *link, const char *section, const char *p
 	return true;
 }
 
+/* Returns what follows 'label' in a reply to INFO, or "". */
+static const char *find_field(const redisReply *info, const char *label)
+{
+	const char *at = strstr(info->str, label);
+
+	return at ? at + strlen(label) : "";
+}
+
 static bool identify(struct reading *it)
 {
 	struct redis_link *link = it->nodes.links;
 	redisReply *info = ask_for_info(link, NULL);
+	char process[SOURCE_PROCESS_SIZE] = "";
 	const char *problem = NULL;
 
 	if (!info)
 		return false;
 	it->nodes.is_cluster = strstr(info->str, "\ncluster_enabled:1");
+	if (!it->nodes.is_cluster)
+		sscanf(find_field(info, "\nrun_id:"), "%63[^\r\n]", process);
 	if (strstr(info->str, "_mode:sentinel"))
 		problem = "this is a Sentinel: give the address of its primary";
 	else if (strstr(info->str, "\ngodwit_version:"))
-		problem = "this is Godwit: copy it with godwitctl backup and restore";
+		problem = SOURCE_TEXT_IS_GODWIT;
 	else if (strstr(info->str, "\nloading:1"))
 		problem = "it is still loading its keys: try again later";
 	else if (!it->nodes.is_cluster && strstr(info->str, "\nmaster_link_status:down"))
 		problem = "this replica has lost its primary, so it may lack keys: give the "
 			  "primary's address";
 	freeReplyObject(info);
-	return !problem || source_stream_fail(&link->stream, "%s", problem);
+	return problem ? source_stream_fail(&link->stream, "%s", problem)
+		       : source_expect_process(it->source, &link->stream, process);
+}
+
+/* After a failure, returns whether the same single server answers again. */
+static bool reconnect(struct reading *it)
+{
+	while (source_may_reconnect(it->source)) {
+		if (identify(it))
+			return true;
+	}
+	return false;
 }
 
 static bool holds_keys(const struct reading *it, const struct redis_link *link)
@@ -126,30 +151,41 @@ static bool count_keys(struct reading *it)
 
 /* ---- listing ---- */
 
-static bool scan_node(struct reading *it, struct redis_link *link)
+/* Advances the cursor only if all keys of the page were read. */
+static bool scan_page(struct reading *it, struct redis_link *link, char cursor[CURSOR_SIZE])
 {
-	char cursor[64] = "0";
+	redisReply *page;
 	bool is_good;
 
-	do {
-		redisReply *page;
-
-		if (!redis_link_open(link, it->database))
-			return false;
-		redis_link_send(link, "SCAN %s COUNT %d", cursor, SCAN_COUNT);
-		page = redis_link_expect(link, REDIS_REPLY_ARRAY, "SCAN");
-		if (!page)
-			return false;
-		if (page->elements == 2 && page->element[0]->type == REDIS_REPLY_STRING &&
-		    page->element[0]->len < sizeof(cursor)) {
-			memcpy(cursor, page->element[0]->str, page->element[0]->len + 1);
-			is_good = redis_fetch(it->source, &it->nodes, link, page->element[1]);
-		} else {
-			is_good = redis_link_refuse(link, page, "SCAN");
-		}
-		freeReplyObject(page);
-	} while (is_good && strcmp(cursor, "0") != 0);
+	if (!redis_link_open(link, it->database))
+		return false;
+	redis_link_send(link, "SCAN %s COUNT %d", cursor, SCAN_COUNT);
+	page = redis_link_expect(link, REDIS_REPLY_ARRAY, "SCAN");
+	if (!page)
+		return false;
+	if (page->elements == 2 && page->element[0]->type == REDIS_REPLY_STRING &&
+	    page->element[0]->len < CURSOR_SIZE)
+		is_good = redis_fetch(it->source, &it->nodes, link, page->element[1]);
+	else
+		is_good = redis_link_refuse(link, page, "SCAN");
+	if (is_good)
+		memcpy(cursor, page->element[0]->str, page->element[0]->len + 1);
+	freeReplyObject(page);
 	return is_good;
+}
+
+static bool scan_node(struct reading *it, struct redis_link *link)
+{
+	char cursor[CURSOR_SIZE] = "0";
+
+	do {
+		while (!scan_page(it, link, cursor)) {
+			if (!reconnect(it))
+				return false;
+		}
+		it->source->broken_ms = 0;
+	} while (strcmp(cursor, "0") != 0);
+	return true;
 }
 
 static void scan_nodes(struct reading *it)
@@ -249,6 +285,35 @@ static bool read_database(struct reading *it)
 	return false;
 }
 
+/* ---- keys by name ---- */
+
+/* Any primary will do, because it redirects the keys of the others. */
+static bool fetch_named(struct reading *it)
+{
+	struct redis_link *link = it->nodes.links;
+
+	for (uint32_t i = 0; i < WIRE_SLOT_COUNT; i++) {
+		if (it->before[i].owner)
+			link = it->before[i].owner;
+	}
+	return redis_fetch_named(it->source, &it->nodes, link, &it->named);
+}
+
+static bool read_named(struct reading *it)
+{
+	while (it->named.at < it->named.end) {
+		const uint64_t begun_ms = command_steady_ms();
+
+		while (!fetch_named(it)) {
+			if (!reconnect(it) && !wait_for_cluster(it, begun_ms))
+				return false;
+			redis_nodes_look(&it->nodes, it->before);
+		}
+		it->source->broken_ms = 0;
+	}
+	return true;
+}
+
 /* ---- a whole source ---- */
 
 /* Sets 'it->database', and returns whether the URL asks for it. */
@@ -273,6 +338,18 @@ static bool read_databases(struct reading *it)
 	return true;
 }
 
+static bool report_server(struct source *source, struct redis_link *link)
+{
+	redisReply *info = ask_for_info(link, NULL);
+	bool is_good = info && (!source->commands ||
+				add_info(link, "commandstats", "cmdstat_", source->commands));
+
+	if (is_good)
+		source->used_bytes += strtoull(find_field(info, "\nused_memory:"), NULL, 10);
+	freeReplyObject(info);
+	return is_good;
+}
+
 static bool report_counts(struct reading *it)
 {
 	struct source *source = it->source;
@@ -290,60 +367,70 @@ static bool report_counts(struct reading *it)
 	}
 	for (struct redis_link *link = it->nodes.links; link < it->nodes.links + it->nodes.count;
 	     link++) {
-		if (source->commands && holds_keys(it, link) &&
-		    !add_info(link, "commandstats", "cmdstat_", source->commands))
-			return false;
+		while (holds_keys(it, link) && !report_server(source, link)) {
+			if (!reconnect(it))
+				return false;
+		}
 	}
 	return true;
 }
 
+/* The servers of an earlier visit are asked too, because the URL's server may have failed since. */
 static bool find_servers(struct reading *it)
 {
 	const uint64_t begun_ms = command_steady_ms();
 	struct source_access *access = &it->source->access;
-	struct source_stream *first = &it->nodes.links[it->nodes.count++].stream;
+	struct source_stream *first = &it->nodes.links[0].stream;
 
+	it->nodes.count = it->nodes.count ?: 1;
 	*first = (struct source_stream){ .access = access, .port = access->url.port };
 	memcpy(first->host, access->url.host, sizeof(first->host));
 	/* This is the reason for a failure unless a server gives another. */
 	source_stream_fail(first,
 			   "some slots stay without a steady owner: run redis-cli --cluster check");
-	if (!identify(it))
+	if (!it->nodes.is_cluster && !identify(it) && !reconnect(it))
 		return false;
 	while (redis_nodes_look(&it->nodes, it->before)) {
 		if (count_keys(it))
 			return true;
-		if (!wait_for_cluster(it, begun_ms))
+		if (!reconnect(it) && !wait_for_cluster(it, begun_ms))
 			break;
 	}
 	return false;
 }
 
-static bool visit(struct source *source, bool (*work)(struct reading *it))
+static bool visit(struct source *source, bool (*work)(struct reading *it), struct source_keys named)
 {
-	struct reading *it = calloc(1, sizeof(*it));
+	struct reading *it = source->reading ?: calloc(1, sizeof(*it));
 	bool is_good;
 
 	snprintf(source->access.problem, SOURCE_PROBLEM_SIZE, "out of memory");
 	if (!it)
 		return false;
+	source->reading = it;
+	source->broken_ms = 0;
 	it->source = source;
+	it->named = named;
 	it->databases = json_object();
 	is_good = it->databases && find_servers(it) && work(it);
 	redis_nodes_close(&it->nodes);
 	json_decref(it->databases);
-	free(it);
 	return is_good;
 }
 
 static bool survey(struct source *source)
 {
-	return visit(source, report_counts);
+	return visit(source, report_counts, (struct source_keys){ 0 });
 }
 
 static bool read_all(struct source *source)
 {
-	return visit(source, read_databases);
+	return visit(source, read_databases, (struct source_keys){ 0 });
 }
 
-const struct source_reader source_of_redis = { survey, read_all };
+static bool read_keys(struct source *source, struct source_keys keys)
+{
+	return visit(source, read_named, keys);
+}
+
+const struct source_reader source_of_redis = { survey, read_all, read_keys };

@@ -55,6 +55,20 @@ static struct tls_file take_file(int *argc, char **argv, const char *option)
 	return (struct tls_file){ command_take_option(argc, argv, option), option };
 }
 
+/* An empty prefix is refused, because an unset variable would otherwise select all keys. */
+static enum ctl_exit take_prefixes(struct ctl *ctl, struct copy_order *order, int *argc,
+				   char **argv)
+{
+	for (const char *prefix; (prefix = command_take_option(argc, argv, "--prefix"));) {
+		if (!prefix[0] || order->prefix_count == COPY_PREFIXES_MAX)
+			return command_usage(
+				ctl, "--prefix must not be empty, and may be given %u times",
+				COPY_PREFIXES_MAX);
+		order->prefixes[order->prefix_count++] = prefix;
+	}
+	return CTL_OK;
+}
+
 static enum ctl_exit read_order(struct ctl *ctl, struct copy_order *order, const char *url,
 				int argc, char **argv)
 {
@@ -70,6 +84,9 @@ static enum ctl_exit read_order(struct ctl *ctl, struct copy_order *order, const
 	order->is_check = command_take_word(&argc, argv, "--check");
 	order->keeps_present = command_take_word(&argc, argv, "--keep");
 	order->deletes_missing = command_take_word(&argc, argv, "--delete-missing");
+	order->skips_room_check = command_take_word(&argc, argv, "--no-room-check");
+	if (code == CTL_OK)
+		code = take_prefixes(ctl, order, &argc, argv);
 	for (; url && code == CTL_OK; url = command_take_option(&argc, argv, "--from"))
 		code = order->source_count < COPY_SOURCES_MAX
 			       ? add_source(ctl, order, url, password, &files)
@@ -78,7 +95,7 @@ static enum ctl_exit read_order(struct ctl *ctl, struct copy_order *order, const
 	if (code != CTL_OK)
 		return code;
 	if (argc > 1)
-		return strchr(argv[1], '@')
+		return source_url_is_likely(argv[1])
 			       ? command_usage(ctl, "each URL needs its own --from")
 			       : command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	if (order->keeps_present && order->deletes_missing)
@@ -99,8 +116,10 @@ enum ctl_exit source_command_run(struct ctl *ctl, const char *url, int argc, cha
 	code = read_order(ctl, &order, url, argc, argv);
 	if (code == CTL_OK)
 		code = source_copy(ctl, &order);
-	for (uint32_t i = 0; i < order.source_count; i++)
+	for (uint32_t i = 0; i < order.source_count; i++) {
 		SSL_CTX_free(order.sources[i].access.tls);
+		free(order.sources[i].reading);
+	}
 	free(order.sources);
 	return code;
 }

@@ -10,6 +10,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "controlplane/ctl/transfer.h"
 #include "controlplane/util/tls_context.h"
 #include "dataplane/wire/wire_node_address.h"
 
@@ -38,6 +39,7 @@ bool source_stream_fail(struct source_stream *stream, const char *format, ...)
 	va_start(arguments, format);
 	vsnprintf(problem + size, SOURCE_PROBLEM_SIZE - (size_t)size, format, arguments);
 	va_end(arguments);
+	stream->access->is_broken = false;
 	source_stream_close(stream);
 	return false;
 }
@@ -51,13 +53,21 @@ static const char *find_reason(void)
 	return of_tls ?: errno ? strerror(errno) : "it has closed the connection";
 }
 
+static bool fail_as_broken(struct source_stream *stream, const char *what, const char *advice)
+{
+	source_stream_fail(stream, "%s%s%s", what, find_reason(), advice);
+	stream->access->is_broken = true;
+	return false;
+}
+
 static bool fail_to_talk(struct source_stream *stream)
 {
-	return source_stream_fail(
-		stream, "%s; %s", find_reason(),
+	const char *advice =
 		stream->access->tls
-			? "check that this port has TLS, and whether it demands --from-cert-file"
-			: "check the URL's scheme, which ends in s for a port with TLS");
+			? "; check that this port has TLS, and whether it demands --from-cert-file"
+			: "; check the URL's scheme, which ends in s for a port with TLS";
+
+	return fail_as_broken(stream, "", stream->access->has_answered ? "" : advice);
 }
 
 static BIO *connect_to(const struct addrinfo *to, uint32_t timeout_ms)
@@ -119,7 +129,7 @@ static bool connect_to_host(struct source_stream *stream, const char *host)
 	for (const struct addrinfo *to = found; to && !stream->bio; to = to->ai_next)
 		stream->bio = connect_to(to, stream->access->timeout_ms);
 	freeaddrinfo(found);
-	return stream->bio || source_stream_fail(stream, "cannot connect: %s", find_reason());
+	return stream->bio || fail_as_broken(stream, "cannot connect: ", "");
 }
 
 /* A cluster in a private network announces names, because clients cannot reach its addresses. */
@@ -135,6 +145,12 @@ bool source_stream_open(struct source_stream *stream)
 	return !stream->access->tls || shake_hands(stream);
 }
 
+/* A call on a socket with a time-out fails when the process is suspended and resumed. */
+static bool was_suspended(const struct source_stream *stream)
+{
+	return errno == EINTR && BIO_should_retry(stream->bio) && !transfer_is_interrupted();
+}
+
 bool source_stream_exchange(struct source_stream *stream)
 {
 	char bytes[PIECE_SIZE];
@@ -143,13 +159,16 @@ bool source_stream_exchange(struct source_stream *stream)
 	errno = 0;
 	while ((size = (int)evbuffer_copyout(stream->output, bytes, sizeof(bytes))) > 0) {
 		size = BIO_write(stream->bio, bytes, size);
-		if (size <= 0)
+		if (size > 0)
+			evbuffer_drain(stream->output, (size_t)size);
+		else if (!was_suspended(stream))
 			return fail_to_talk(stream);
-		evbuffer_drain(stream->output, (size_t)size);
 	}
-	size = BIO_read(stream->bio, bytes, sizeof(bytes));
-	if (size <= 0)
-		return fail_to_talk(stream);
+	while ((size = BIO_read(stream->bio, bytes, sizeof(bytes))) <= 0) {
+		if (!was_suspended(stream))
+			return fail_to_talk(stream);
+	}
+	stream->access->has_answered = true;
 	return evbuffer_add(stream->input, bytes, (size_t)size) == 0 ||
 	       source_stream_fail(stream, "out of memory");
 }

@@ -21,6 +21,10 @@ struct source_access {
 	uint32_t timeout_ms;
 	/* This says why the last call has failed. */
 	char problem[SOURCE_PROBLEM_SIZE];
+	/* The cause was the connection, and not a reply, so another attempt may succeed. */
+	bool is_broken;
+	/* Some server has sent a reply, so the URL's scheme and the files for TLS are right. */
+	bool has_answered;
 };
 
 /* The caller sets the first four fields, and zeroes the rest. */

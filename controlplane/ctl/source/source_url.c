@@ -76,3 +76,8 @@ const char *source_url_read(struct source_url *url, const char *text)
 	url->database = (int32_t)strtol(end, NULL, 10);
 	return NULL;
 }
+
+bool source_url_is_likely(const char *word)
+{
+	return strchr(word, '@') || strstr(word, "://");
+}

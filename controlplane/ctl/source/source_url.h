@@ -22,4 +22,7 @@ struct source_url {
 /* Returns NULL, or a constant that says what is wrong. That never repeats a password. */
 const char *source_url_read(struct source_url *url, const char *text);
 
+/* Whether a word looks like a URL, even a malformed one. No message may repeat such a word. */
+bool source_url_is_likely(const char *word);
+
 #endif

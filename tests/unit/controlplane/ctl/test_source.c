@@ -4,6 +4,12 @@
 #include "tests/unit/unit.h"
 
 #define SINGLE "$0\r\n\r\n~$10\r\ndb0:keys=1\r\n~"
+#define RUN(id) "$9\r\n\nrun_id:" id "\r\n~"
+#define KEYSPACE "$10\r\ndb0:keys=1\r\n~"
+#define MEMCACHED(time, uptime)                                                                    \
+	"VERSION 1\r\n~STAT time " time "\r\nSTAT uptime " uptime "\r\nEND\r\n~"
+#define HELLO MEMCACHED("9", "5")
+#define VALUE "VA 1 f7 t-1\r\nv\r\n~"
 #define NO_KEYS "*2\r\n$1\r\n0\r\n*0\r\n~"
 #define ONE_KEY "*2\r\n$1\r\n0\r\n*1\r\n$1\r\nk\r\n~"
 #define STRING(before, after) "+string\r\n~:1\r\n~:" before "\r\n$1\r\nv\r\n:" after "\r\n~"
@@ -23,6 +29,7 @@ static void offer(struct source *source, const struct source_item *found)
 static bool play(const struct source_reader *reader, const char *script)
 {
 	offers = 0;
+	played_has_breaks = true;
 	played_begin(script, strlen(script), offer);
 	return reader->read(&played);
 }
@@ -58,11 +65,36 @@ static void a_slot_that_has_left_and_returned_is_listed_again(void)
 
 static void only_a_list_with_its_end_is_complete(void)
 {
-	CU_ASSERT(play(&source_of_memcached,
-		       "VERSION 1\r\n~BUSY\r\n~key=k\nEND\r\n~VA 1 f7 t-1\r\nv\r\n~"));
+	CU_ASSERT(play(&source_of_memcached, HELLO "BUSY\r\n~key=k\nEND\r\n~" HELLO VALUE));
 	CU_ASSERT(offers == 1 && last.item.flags == 7);
-	CU_ASSERT(!play(&source_of_memcached, "VERSION 1\r\n~key=k\n~"));
+	CU_ASSERT(!play(&source_of_memcached, HELLO "key=k\n~"));
 	CU_ASSERT(!play(&source_of_redis, SINGLE "*2\r\n$1\r\n7\r\n*0\r\n~"));
+}
+
+static void a_broken_connection_is_resumed_only_with_the_same_process(void)
+{
+	CU_ASSERT(play(&source_of_redis,
+		       RUN("a") KEYSPACE ONE_KEY "!~!~" RUN("a") ONE_KEY STRING("-1", "-1")));
+	CU_ASSERT_EQUAL(offers, 1);
+	CU_ASSERT(!play(&source_of_redis, RUN("a") KEYSPACE "!~" RUN("b") NO_KEYS));
+	CU_ASSERT_PTR_NOT_NULL(strstr(played.access.problem, "has restarted"));
+	CU_ASSERT(play(&source_of_memcached,
+		       HELLO "key=a\n~!~" HELLO "key=a\nkey=b\nEND\r\n~" HELLO VALUE
+			     "!~" MEMCACHED("10", "6") VALUE));
+	CU_ASSERT_EQUAL(offers, 2);
+	CU_ASSERT(!play(&source_of_memcached, HELLO "!~" MEMCACHED("10", "1") "END\r\n~"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(played.access.problem, "has restarted"));
+}
+
+static void an_error_does_not_repeat_the_password(void)
+{
+	static const char script[] = "-ERR invalid password 'sesame'\r\n~";
+
+	played_begin(script, strlen(script), offer);
+	strcpy(played.access.url.password, "sesame");
+	CU_ASSERT(!source_of_redis.survey(&played));
+	CU_ASSERT(strstr(played.access.problem, "invalid") &&
+		  !strstr(played.access.problem, "sesame"));
 }
 
 static void urls_are_read_or_refused(void)
@@ -90,6 +122,8 @@ int main(void)
 		UNIT_TEST(a_value_that_is_replaced_meanwhile_keeps_the_shorter_time),
 		UNIT_TEST(a_slot_that_has_left_and_returned_is_listed_again),
 		UNIT_TEST(only_a_list_with_its_end_is_complete),
+		UNIT_TEST(a_broken_connection_is_resumed_only_with_the_same_process),
+		UNIT_TEST(an_error_does_not_repeat_the_password),
 		UNIT_TEST(urls_are_read_or_refused),
 		{ 0 },
 	};
