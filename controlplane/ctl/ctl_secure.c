@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "controlplane/config/users_file.h"
 #include "controlplane/ctl/secure_files.h"
@@ -92,21 +93,9 @@ static enum ctl_exit run_init_cluster(struct ctl *ctl, int argc, char **argv)
 	return code;
 }
 
-static enum ctl_exit run_init(struct ctl *ctl, int argc, char **argv)
+static void print_first_steps(FILE *out)
 {
-	enum ctl_exit code = check_folder_and_hosts(ctl, argc, argv);
-
-	if (code == CTL_OK)
-		code = secure_files_init(ctl, argv[1], (const char *const *)argv + 2,
-					 (uint32_t)argc - 2);
-	if (code != CTL_OK)
-		return code;
-	printable_line(ctl->out, "The files are in %s. The nodes' certificate lasts %d days.",
-		       argv[1], SECURE_CERTIFICATE_DAYS);
-	fputs("It names only these hosts:", ctl->out);
-	for (int i = 2; i < argc; i++)
-		fprintf(ctl->out, " %s", argv[i]);
-	fputs("\n\nIf the cluster is running already, keep its cluster.key: copy that one over "
+	fputs("\nIf the cluster is running already, keep its cluster.key: copy that one over "
 	      "the\n"
 	      "file in this folder first. A node with another key cannot reach the members.\n"
 	      "If the cluster has users, keep its files users and admin.secret too.\n\n"
@@ -129,7 +118,39 @@ static enum ctl_exit run_init(struct ctl *ctl, int argc, char **argv)
 	      "    godwitctl status\n\n"
 	      "Keep ca.key and admin.secret away from the nodes. In a running cluster, set\n"
 	      "data.clear only when all clients of the UDP data port log in.\n",
-	      ctl->out);
+	      out);
+}
+
+/* A renewal that names the wrong folder makes a new CA, so the first and the last lines say that. */
+static enum ctl_exit run_init(struct ctl *ctl, int argc, char **argv)
+{
+	enum ctl_exit code = check_folder_and_hosts(ctl, argc, argv);
+	const bool is_renewal = code == CTL_OK && secure_files_are_complete(argv[1]);
+	const bool is_new = code == CTL_OK && secure_files_need_authority(argv[1]);
+
+	if (code == CTL_OK)
+		code = secure_files_init(ctl, argv[1], (const char *const *)argv + 2,
+					 (uint32_t)argc - 2);
+	if (code != CTL_OK)
+		return code;
+	printable_line(ctl->out, "%s in %s. The nodes' new certificate lasts %d days.",
+		       is_new ? "Created a NEW CA" : "Kept the CA", argv[1],
+		       SECURE_CERTIFICATE_DAYS);
+	fputs("It names only these hosts:", ctl->out);
+	for (int i = 2; i < argc; i++)
+		fprintf(ctl->out, " %s", argv[i]);
+	fputc('\n', ctl->out);
+	if (is_renewal)
+		fputs("Copy node.pem and node.key to each node. Clients need no change.\n",
+		      ctl->out);
+	else
+		print_first_steps(ctl->out);
+	if (is_new)
+		fputs("\nThis was NO RENEWAL: clients with an earlier ca.pem refuse this "
+		      "certificate.\n"
+		      "To renew one, name the folder that has its ca.key, or . inside that "
+		      "folder.\n",
+		      ctl->out);
 	return CTL_OK;
 }
 
@@ -192,6 +213,7 @@ static enum ctl_exit run_add(struct ctl *ctl, int argc, char **argv)
 			    (argc > 3 && strcmp(argv[3], "admin") == 0);
 	struct secure_secret secret = { .proof = "certificate" };
 	enum ctl_exit code = check_user(ctl, argc, argv, has_all_keys);
+	const bool is_new_file = code == CTL_OK && access(argv[1], F_OK) != 0;
 	char *line;
 
 	if (code == CTL_OK && name && (!name[0] || name[0] == '-' || strpbrk(name, " \t\r\n")))
@@ -206,6 +228,12 @@ static enum ctl_exit run_add(struct ctl *ctl, int argc, char **argv)
 	free(line);
 	if (code == CTL_OK && !has_certificate)
 		fprintf(ctl->out, "%s\n", secret.text);
+	if (code == CTL_OK && is_new_file)
+		command_fail(
+			ctl, code,
+			"%s is a new file with only this user; in the place of a node's file, it "
+			"would lock all others out",
+			argv[1]);
 	if (code == CTL_OK && !has_all_keys && argc == 4)
 		command_fail(ctl, code,
 			     "%s has no keys, so it can read only metrics and statistics", argv[2]);
@@ -232,7 +260,9 @@ const struct command commands_secure[] = {
 	  "Each HOST is a name or an address at which clients reach a node. The command says "
 	  "which options to set.\n"
 	  "Run it again, with all hosts, to renew the nodes' certificate or to change its hosts. "
-	  "The authority, the key and the users stay as they are.\n",
+	  "The authority, the key and the users stay as they are. A folder without a CA gets a new "
+	  "one, which no present client trusts. The first line of output says which has "
+	  "happened.\n",
 	  run_init, COMMAND_CHANGES },
 	{ "secure client", "FOLDER NAME", "make a certificate for a client",
 	  "Nodes accept it if tls.client_ca_file is the folder's ca.pem. godwitctl user add "

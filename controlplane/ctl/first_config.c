@@ -67,7 +67,8 @@ static void write_ports(const struct first_config *config, FILE *out)
 {
 	fprintf(out,
 		"tls:\n"
-		"  # The certificate lasts a year. To renew it, run godwitctl secure init.\n"
+		"  # The certificate lasts a year. To renew it, run godwitctl secure init\n"
+		"  # with the folder that has ca.key.\n"
 		"  certificate_file: /etc/godwit/node.pem\n"
 		"  key_file: /etc/godwit/node.key\n"
 		"users:\n"
@@ -128,7 +129,8 @@ void first_config_print_steps(const struct first_config *config, FILE *out)
 	}
 	print_announced_names(config, out);
 	fputs("\n"
-	      "On each node, install them and restart the service:\n"
+	      "On each node, install the copies and restart the service. Do not type this in\n"
+	      "the folder of the originals, which you need later:\n"
 	      "\n"
 	      "    sudo install -m 644 godwitd.yaml /etc/godwit/\n"
 	      "    sudo install -o godwit -m 400 cluster.key node.pem node.key users /etc/godwit/\n"

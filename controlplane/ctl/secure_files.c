@@ -258,7 +258,8 @@ static enum ctl_exit read_authority(struct ctl *ctl, const char *folder,
 		return CTL_OK;
 	return command_fail(ctl, CTL_ERROR,
 			    "cannot read ca.pem and its key ca.key in %s: name the folder that "
-			    "godwitctl secure init has filled, or an empty one for a new authority",
+			    "godwitctl secure init has filled, which has both. An empty folder "
+			    "would get a new CA, which no present client trusts",
 			    folder);
 }
 
@@ -318,6 +319,19 @@ static enum ctl_exit make_user(struct ctl *ctl, const char *folder, const char *
 	return secure_files_add_user(ctl, join(path, folder, "/", "users"), line);
 }
 
+bool secure_files_are_complete(const char *folder)
+{
+	return has_file(folder, "node.pem") && has_file(folder, "cluster.key") &&
+	       has_file(folder, "users");
+}
+
+/* Certificates that another authority has signed are not replaced. */
+bool secure_files_need_authority(const char *folder)
+{
+	return !has_file(folder, "ca.pem") && !has_file(folder, "ca.key") &&
+	       !has_file(folder, "node.pem");
+}
+
 enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char *const *hosts,
 				uint32_t host_count)
 {
@@ -331,9 +345,7 @@ enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char 
 	if (mkdir(folder, 0700) != 0 && errno != EEXIST)
 		return command_fail(ctl, CTL_ERROR, "cannot make the folder %s: %s", folder,
 				    strerror(errno));
-	/* Certificates that another authority has signed are not replaced. */
-	if (!has_file(folder, "ca.pem") && !has_file(folder, "ca.key") &&
-	    !has_file(folder, "node.pem"))
+	if (secure_files_need_authority(folder))
 		code = issue(ctl, folder, &authority, "ca.pem", "ca.key");
 	if (code == CTL_OK)
 		code = issue(ctl, folder, &node, "node.pem", "node.key");

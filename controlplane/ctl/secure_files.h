@@ -13,6 +13,11 @@
  * New ones with secrets are only for their owner.
  */
 
+/* Whether the folder has all that secure_files_init() makes, so that it would only renew. */
+bool secure_files_are_complete(const char *folder);
+/* Whether secure_files_init() would make a new CA there. */
+bool secure_files_need_authority(const char *folder);
+
 /* Makes what the folder lacks of ca.pem and ca.key, cluster.key, and users with admin.secret. Always makes node.pem and node.key for 'hosts'. */
 enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char *const *hosts,
 				uint32_t host_count);

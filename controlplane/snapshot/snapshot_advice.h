@@ -6,8 +6,8 @@
 #include <errno.h>
 
 #define SNAPSHOT_IMPORT_ADVICE                                                                     \
-	"godwitctl snapshot export FILE | godwitctl import, which overwrites newer values and "    \
-	"brings back deleted keys"
+	"godwitctl snapshot export FILE | godwitctl import --keep, which adds missing keys, "      \
+	"even deleted ones. Without --keep it overwrites newer values"
 
 /* What to do about a save that has failed with 'error', which is -errno. */
 static inline const char *snapshot_remedy(int error)

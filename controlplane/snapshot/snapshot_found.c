@@ -41,8 +41,8 @@ void snapshot_found_warn(const struct snapshot_found *found, const char *path,
 			"a member of a cluster has saved this file, but this node has no "
 			"cluster.listen: it runs by itself, with that member's items only. If that "
 			"is a mistake, start it with its cluster options. The first write or "
-			"godwitctl snapshot save renames the file to FILE.DATE: then put that back "
-			"while the node is stopped, or the cluster loses these items",
+			"godwitctl snapshot save renames the file to FILE.DATE: then stop the node "
+			"and swap the two files, or the cluster loses these items",
 			"path=\"%s\"", path);
 }
 
@@ -170,7 +170,7 @@ enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const ch
 	}
 	snprintf(found->reader.problem, SNAPSHOT_PROBLEM_SIZE,
 		 "it was saved with storage.partitions=%u: set that, or store its items in a "
-		 "running node with godwitctl snapshot export FILE | godwitctl import",
+		 "running node with godwitctl snapshot export FILE | godwitctl import --keep",
 		 found->info.partition_count);
 	return SNAPSHOT_FOREIGN;
 }

@@ -294,8 +294,8 @@ static void read_names(struct snapshot_scheduler *scheduler)
 	scheduler->aside = *aside;
 	log_warning(scheduler->options.log, "snapshot",
 		    aside->is_snapshot
-			    ? "kept a file that may have items which this node does not have. To "
-			      "store all its items, run " SNAPSHOT_IMPORT_ADVICE
+			    ? "kept a file that may have items which this node does not have. If "
+			      "you miss items, run " SNAPSHOT_IMPORT_ADVICE
 			      ". Delete it when you do not need it"
 			    : "kept something that was in the way and is no snapshot: delete it if "
 			      "you do not need it",

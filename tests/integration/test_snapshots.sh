@@ -188,7 +188,7 @@ test_a_running_node_notices_what_happens_to_its_file() {
 	mv "$WORK/backup" "$WORK/snapshot"
 	wait_until 10 file_has "$WORK/snapshot" 200
 	file_has "$WORK"/snapshot.2* 100 || fail "the backup is gone"
-	wait_until 10 logged a 'kept a file .*overwrites newer values.*snapshot\.2'
+	wait_until 10 logged a 'kept a file .*import --keep.*overwrites newer values.*snapshot\.2'
 }
 
 # Removes the file as soon as it is there, until all reports tell of it at once.
@@ -572,8 +572,8 @@ test_files_of_772d6b6_open() {
 	wait_until 30 has 20 old
 }
 
-# As when a member starts once before its volume is mounted.
-test_a_file_is_kept_when_its_partitions_were_served_empty() {
+# expect_file_after_empty_start COMMAND...: a member starts once before its volume is mounted, and the command runs then.
+expect_file_after_empty_start() {
 	local items
 	net_create a
 	form 2
@@ -583,11 +583,20 @@ test_a_file_is_kept_when_its_partitions_were_served_empty() {
 	items=$("$GODWITCTL" snapshot export "$WORK/volume" 2>/dev/null | wc -l)
 	member 2
 	wait_until 30 ctl a count >/dev/null 2>&1
+	"$@"
 	node_stop a/2
 	mv "$WORK/volume" "$WORK/n2"
 	member 2
 	wait_until 30 logged a/2 'kept a file'
 	file_has "$WORK"/n2.2* "$items" || fail "its items are gone"
+}
+
+test_a_file_is_kept_when_its_partitions_were_served_empty() {
+	expect_file_after_empty_start true
+}
+
+test_a_file_is_kept_after_an_accepted_loss() {
+	expect_file_after_empty_start ctl a cluster accept-loss
 }
 
 # Its 64 sections, one for each partition, take longer than a step of the start may.

@@ -184,7 +184,7 @@ form_a_cluster_without_slots() {
 	create_the_machines
 	as_admin init secrets --store 10.0.0.{1,2,3} >"$WORK/output"
 	sed -i /cluster_tls_listen/d "$WORK/admin/secrets/godwitd.yaml"
-	"$AT" admin 'godwitctl secure init secrets 10.0.0.{1,2,3}' >"$WORK/advice"
+	"$AT" admin 'godwitctl secure init other 10.0.0.{1,2,3}' >"$WORK/advice"
 	"$AT" all "install -o godwit -m 400 $WORK/admin/secrets/{godwitd.yaml,cluster.key,node.*,users} /etc/godwit/"
 	"$AT" admin 'export GODWIT_SERVER=10.0.0.1 GODWIT_ADMIN=10.0.0.1:7781 GODWIT_CA_FILE=secrets/ca.pem GODWIT_TOKEN_FILE=secrets/admin.secret'
 	"$AT" all 'systemctl restart godwitd'

@@ -76,6 +76,8 @@ test_godwitctl_makes_the_files_and_checks_them() {
 	net_create a
 	ctl a secure init "$WORK" 127.0.0.1 >"$WORK/output"
 	expect_match "hosts" "$(cat "$WORK/output")" 'names only these hosts: 127.0.0.1'
+	expect_match "a new CA" "$(cat "$WORK/output")" '^Created a NEW CA.*NO RENEWAL'
+	expect_match "a wrong file" "$(ctl a user add "$WORK/user" app write app: 2>&1)" 'is a new file with only this user'
 	expect_match "files of a running cluster" "$(cat "$WORK/output")" 'keep its cluster.key.*keep its files users and admin.secret'
 	expect_equal "modes" "$(cd "$WORK" && stat -c %a ca.key node.key cluster.key users admin.secret | sort -u)" 600
 	openssl verify -x509_strict -purpose sslserver -CAfile "$WORK/ca.pem" "$WORK/node.pem" >"$WORK/output"
@@ -98,12 +100,23 @@ test_godwitctl_makes_the_files_and_checks_them() {
 	expect_equal "exit code" "$(code_of ctl a cluster check --strict)" 0
 	expect_match "check" "$(cat "$WORK/output")" 'godwit: a certificate in .*node.pem expires at'
 	ctl a secure init "$WORK" 127.0.0.1 >"$WORK/output"
+	expect_match "a renewal" "$(cat "$WORK/output")" '^Kept the CA.*Clients need no change.$'
 	expect_equal "what a renewal keeps" "$(cat "$WORK"/{ca.pem,cluster.key,users})" "$kept"
 	wait_until 10 is_well a
 	ctl a user remove "$WORK/users" app
 	wait_until 10 logged a/1 'uses a file that has changed kind=users'
 	expect_match "the removed user" "$(REDISCLI_AUTH=$secret tls_cli get app:1)" WRONGPASS
 	node_stop a/1
+}
+
+test_every_route_keeps_to_the_table_of_rights() {
+	net_create a
+	printf '%s\n' "metrics read $(proof metrics)" "some-read read $(proof some-read) a" "some-write write $(proof some-write) a" \
+		"read read $(proof read) *" "write write $(proof write) *" "admin admin $(proof admin) *" >"$WORK/users"
+	echo admin >"$WORK/token"
+	export GODWIT_TOKEN_FILE=$WORK/token
+	lone_node --set users.file="$WORK/users"
+	in_net a python3 "$HERE/route_rights.py" "$TOP"
 }
 
 test_the_log_names_who_and_what_but_no_key() {
