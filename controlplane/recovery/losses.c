@@ -125,8 +125,17 @@ void recovery_follow_losses(struct cluster *cluster, bool repeats)
 		cluster_end_withholding(cluster);
 }
 
-/* An acceptance of only the losses that the file knows has the time 'known_ms'. A later one may have
- * been about any partition.
+/* With one copy a claim skips no epochs, so any later owner may have claimed the partition. */
+static bool may_have_been_claimed(const struct cluster *cluster, uint32_t partition, uint32_t epoch)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+
+	return table->copies <= 1 || recovery_of(cluster)->offers.saved_copies <= 1 ||
+	       cluster_table_epoch(table, partition) > epoch + RECOVERY_CLAIM_EPOCHS;
+}
+
+/* If the operator has accepted only losses that the file knows, the acceptance has the time
+ * 'known_ms'. A later time means that newer losses were accepted, whose partitions are forgotten.
  */
 bool recovery_may_have_lost_since(const struct cluster *cluster, uint32_t partition, uint32_t epoch)
 {
@@ -135,9 +144,7 @@ bool recovery_may_have_lost_since(const struct cluster *cluster, uint32_t partit
 
 	recovery_find_loss(cluster, &loss);
 	return (loss.last_ms > known_ms && partition_set_has(&loss.partitions, partition)) ||
-	       loss.accepted_ms > known_ms ||
-	       cluster_table_epoch(cluster_owners(cluster), partition) >
-		       epoch + RECOVERY_CLAIM_EPOCHS;
+	       loss.accepted_ms > known_ms || may_have_been_claimed(cluster, partition, epoch);
 }
 
 void recovery_publish_losses(struct cluster *cluster)

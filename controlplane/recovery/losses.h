@@ -54,12 +54,13 @@ void recovery_publish_losses(struct cluster *cluster);
 void recovery_find_loss(const struct cluster *cluster, struct partition_loss *loss);
 
 /* An operator's claim reports no loss. So where it takes a partition empty in a store with
- * snapshots, it skips this many epochs, and a node that returns with a file can tell.
+ * replicas, it skips this many epochs, and a node that returns with a file can tell. The number is
+ * above the moves of a usual absence, and far below TABLE_ERA_EPOCHS.
  */
 #define RECOVERY_CLAIM_EPOCHS 32u
 
 /* Whether the partition may have lost items since this node's snapshot had it in 'epoch'. Accepted
- * losses and claims count too. The snapshot must be of the present cluster.
+ * losses and claims count too. The snapshot must be of the present cluster, which has a table.
  */
 bool recovery_may_have_lost_since(const struct cluster *cluster, uint32_t partition,
 				  uint32_t epoch);

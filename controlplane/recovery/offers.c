@@ -71,9 +71,11 @@ void recovery_recall_saved_table(struct cluster *cluster)
 	struct node_instance saver;
 	struct cluster_table *table = cluster_recall_table(cluster, &offers->saved_table, &saver);
 
-	if (table)
-		offers->saved_loss = table->loss;
-	for (uint32_t p = 0; table && p < table->partition_count; p++) {
+	if (!table)
+		return;
+	offers->saved_loss = table->loss;
+	offers->saved_copies = table->copies;
+	for (uint32_t p = 0; p < table->partition_count; p++) {
 		if (node_instance_equals(&table->entries[p].owner, &saver))
 			partition_set_add(&offers->saved_own, p);
 	}

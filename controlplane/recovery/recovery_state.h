@@ -53,8 +53,9 @@ struct recovery_offers {
 	/* When the file was saved, the table was at this position, and gave this node these partitions. */
 	struct raft_position saved_table;
 	struct partition_set saved_own;
-	/* The table had these losses then. */
+	/* The table had these losses and this number of copies then. */
 	struct partition_loss saved_loss;
+	uint32_t saved_copies;
 	/* The member with this index was asked last, at this time. */
 	uint32_t asked;
 	uint64_t asked_ms;

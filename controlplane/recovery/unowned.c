@@ -94,7 +94,7 @@ int recovery_take_empty(struct cluster *cluster, uint32_t partition)
 
 	if (recovery_pass_to_snapshot(cluster, partition))
 		return 0;
-	if (!is_missed && !cluster_is_cache(cluster) && cluster_config_of(cluster)->has_snapshots)
+	if (!is_missed && !cluster_is_cache(cluster) && cluster_backups_wanted(cluster) > 0)
 		epoch += RECOVERY_CLAIM_EPOCHS;
 	result = recovery_take(cluster, partition, epoch);
 	if (result != 0)

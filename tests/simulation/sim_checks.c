@@ -25,6 +25,9 @@ static void check_owner(struct sim *sim, uint32_t node, uint32_t partition, uint
 			partition, node, epoch, sim->owners[partition] >> 32);
 	if (epoch > sim->epochs[partition]) {
 		sim_tell(sim, "node %u serves partition %u in epoch %u", node, partition, epoch);
+		/* A recovery may skip epochs, and a new era raises them without a move. */
+		if ((epoch - (sim->epochs[partition] ?: 1)) % TABLE_ERA_EPOCHS != 0)
+			sim->result->counts.moves++;
 		sim_check_promotion(sim, node, partition, epoch);
 		if (sim->is_given_up[partition])
 			sim_history_forget(&sim->history, partition);

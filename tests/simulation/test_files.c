@@ -157,7 +157,7 @@ static bool has_judged_its_file(struct sim *sim)
 
 static bool returns_and_keeps_its_file(struct sim *sim)
 {
-	sim_restart_node(sim, 0);
+	start_all(sim);
 	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, has_judged_its_file));
 	return snapshot_restore_orphans(sim->servers[0].node->snapshots->restore) > 0;
 }
@@ -176,19 +176,44 @@ SCENE(a_crash_without_a_loss_sets_no_file_aside, WITH_DISKS, .node_count = 3, .c
 	CU_ASSERT_FALSE(returns_and_keeps_its_file(sim));
 }
 
-static bool is_claimed_at_node_1(struct sim *sim)
+static bool is_claimed(struct sim *sim)
 {
 	struct partition_claims claims;
 
-	return sim_node_claim(sim->servers[1].node, sim->now_us, 0, &claims) == 0;
+	return sim_node_claim(sim->servers[1].node ?: sim->servers[2].node, sim->now_us, 0,
+			      &claims) == 0;
 }
 
-SCENE(a_file_is_set_aside_after_a_claim, WITH_DISKS, .node_count = 3)
+static void give_the_partition_up(struct sim *sim)
 {
-	crash_after_a_save(sim);
-	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_claimed_at_node_1));
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_claimed));
 	sim->is_given_up[0] = sim->is_loss_accepted[0] = true;
 	sim_run_for(sim, 10 * SECOND_US, NULL);
+}
+
+/* The claim takes the very next epoch, as one of release 0.5.0 does. */
+SCENE(a_file_is_set_aside_after_a_claim_of_the_only_copy, WITH_DISKS, .node_count = 3)
+{
+	uint32_t epoch;
+
+	crash_after_a_save(sim);
+	epoch = sim->epochs[0];
+	give_the_partition_up(sim);
+	CU_ASSERT_EQUAL(sim->epochs[0], epoch + 1);
+	CU_ASSERT(returns_and_keeps_its_file(sim));
+}
+
+SCENE(a_file_is_set_aside_after_a_claim_with_replicas, WITH_DISKS, .node_count = 5, .copies = 2)
+{
+	uint64_t replica;
+
+	crash_after_a_save(sim);
+	replica = partition_entry_instance(cluster_entry(cluster_at(sim, 1), 0), 1)->id;
+	for (uint32_t i = 1; i < sim->node_count; i++) {
+		if (cluster_self_id(cluster_at(sim, i)) == replica)
+			sim_crash_node(sim, i);
+	}
+	give_the_partition_up(sim);
 	CU_ASSERT(returns_and_keeps_its_file(sim));
 }
 
@@ -201,7 +226,8 @@ int main(void)
 		UNIT_TEST(an_owner_that_first_starts_without_its_disk_keeps_its_saved_items),
 		UNIT_TEST(a_cache_restores_the_newest_file),
 		UNIT_TEST(a_crash_without_a_loss_sets_no_file_aside),
-		UNIT_TEST(a_file_is_set_aside_after_a_claim),
+		UNIT_TEST(a_file_is_set_aside_after_a_claim_of_the_only_copy),
+		UNIT_TEST(a_file_is_set_aside_after_a_claim_with_replicas),
 		{ 0 },
 	};
 
