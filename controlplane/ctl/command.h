@@ -45,7 +45,7 @@ enum ctl_use {
  */
 struct ctl {
 	const struct command *command; /* the one that runs; dispatch() sets it */
-	const char *server;            /* data address of a node, "HOST[:PORT]": item commands */
+	const char *server;     /* data address of a node, "HOST[:PORT]": item commands */
 	const char *admin;      /* HTTP address of a node, "HOST:PORT": node and cluster commands */
 	const char *token_file; /* its first line is sent as the bearer token; NULL = none */
 	/* For HTTPS; NULL = none. An admin address without a scheme has HTTPS if one of these is set. */
@@ -53,11 +53,10 @@ struct ctl {
 	const char *certificate_file;
 	const char *key_file;
 	bool has_clear_data; /* the token or certificate is for the admin address alone */
-	struct godwit_security *
-		security; /* of the one client of the data port that is open; dispatch() frees it */
-	struct client_playground_node playground;  /* has the default addresses while one runs */
+	struct godwit_security *security; /* of the one client of the data port that is open; dispatch() frees it */
+	struct client_playground_node playground; /* has the default addresses while one runs */
 	char found_server[NODE_ADDRESS_TEXT_SIZE]; /* as the admin address has told */
-	char chosen_admin[280];   /* 'admin' points here once one address of a list is chosen */
+	char chosen_admin[280]; /* 'admin' points here once one address of a list is chosen */
 	bool may_find_playground; /* or another node of this host */
 	enum ctl_origin server_origin;
 	enum ctl_origin admin_origin;

@@ -133,6 +133,9 @@ static enum ctl_exit import_input(struct ctl *ctl, int argc, char **argv)
 		return command_usage(ctl, "--from-line %s: expected a number from 1", from);
 	if (argc > 1 && source_url_is_likely(argv[1]))
 		return command_usage(ctl, "a URL needs --from before it");
+	if (command_take_option(&argc, argv, "--prefix"))
+		return command_usage(ctl, "--prefix needs --from; to choose among the lines of an "
+					  "export, give the prefix to godwitctl export");
 	if (argc > 1)
 		return command_usage(
 			ctl, "unexpected argument '%s': items come from standard input", argv[1]);

@@ -146,7 +146,7 @@ static enum ctl_exit run_init(struct ctl *ctl, int argc, char **argv)
 	else
 		print_first_steps(ctl->out);
 	if (is_new)
-		fputs("\nThis was NO RENEWAL: clients with an earlier ca.pem refuse this "
+		fputs("\nThis was NOT A RENEWAL: clients with an earlier ca.pem refuse this "
 		      "certificate.\n"
 		      "To renew one, name the folder that has its ca.key, or . inside that "
 		      "folder.\n",

@@ -130,6 +130,7 @@ test_an_import_with_keep_only_adds() {
 	expect_equal "exit code" "$(printf '{"key":"%s","value":"old"%s}\n' a '' b ',"expires_at_ms":1000000000000' c '' d bad | code_of ctl a import --keep)" 5
 	expect_match "messages" "$(cat "$WORK/output")" '2 of the items changed nothing.*--from-line 4 --keep'
 	expect_equal "values" "$(ctl a get a) $(ctl a get b) $(ctl a get c)" "new new old"
+	expect_match "a prefix" "$(ctl a import --prefix a 2>&1)" 'prefix needs --from'
 }
 
 test_times_to_live_of_years() {

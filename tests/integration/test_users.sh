@@ -76,7 +76,7 @@ test_godwitctl_makes_the_files_and_checks_them() {
 	net_create a
 	ctl a secure init "$WORK" 127.0.0.1 >"$WORK/output"
 	expect_match "hosts" "$(cat "$WORK/output")" 'names only these hosts: 127.0.0.1'
-	expect_match "a new CA" "$(cat "$WORK/output")" '^Created a NEW CA.*NO RENEWAL'
+	expect_match "a new CA" "$(cat "$WORK/output")" '^Created a NEW CA.*NOT A RENEWAL'
 	expect_match "a wrong file" "$(ctl a user add "$WORK/user" app write app: 2>&1)" 'is a new file with only this user'
 	expect_match "files of a running cluster" "$(cat "$WORK/output")" 'keep its cluster.key.*keep its files users and admin.secret'
 	expect_equal "modes" "$(cd "$WORK" && stat -c %a ca.key node.key cluster.key users admin.secret | sort -u)" 600

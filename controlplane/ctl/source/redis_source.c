@@ -71,6 +71,11 @@ static const char *find_field(const redisReply *info, const char *label)
 	return at ? at + strlen(label) : "";
 }
 
+static bool is_replicated(const redisReply *info)
+{
+	return strstr(info->str, "\nrole:slave") || strstr(info->str, "\nslave0:");
+}
+
 static bool identify(struct reading *it)
 {
 	struct redis_link *link = it->nodes.links;
@@ -83,6 +88,9 @@ static bool identify(struct reading *it)
 	it->nodes.is_cluster = strstr(info->str, "\ncluster_enabled:1");
 	if (!it->nodes.is_cluster)
 		sscanf(find_field(info, "\nrun_id:"), "%63[^\r\n]", process);
+	/* A load balancer may give each visit another replica. A resumed scan needs the same one. */
+	if (it->source->broken_ms == 0 && is_replicated(info))
+		it->source->process[0] = '\0';
 	if (strstr(info->str, "_mode:sentinel"))
 		problem = "this is a Sentinel: give the address of its primary";
 	else if (strstr(info->str, "\ngodwit_version:"))

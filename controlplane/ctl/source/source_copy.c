@@ -542,8 +542,8 @@ static enum ctl_exit run_copy(struct copy *copy)
 	if (code == CTL_OK && copy->order->prefix_count > 0 &&
 	    report->copied + report->left_out == 0)
 		command_fail(copy->ctl, CTL_OK,
-			     "warning: no key of the source begins with a --prefix, which is no "
-			     "pattern");
+			     "warning: no key of the source begins with any --prefix; a prefix is "
+			     "no pattern, so * matches only itself");
 	report->copied -= report->kept + report->expired;
 	report->replaced = copy->order->keeps_present ? 0 : MIN(report->replaced, report->copied);
 	return code == CTL_OK ? copy_report_print(report, copy->ctl) : code;

@@ -5,6 +5,7 @@
 
 #define SINGLE "$0\r\n\r\n~$10\r\ndb0:keys=1\r\n~"
 #define RUN(id) "$9\r\n\nrun_id:" id "\r\n~"
+#define REPLICA(id) "$20\r\n\nrole:slave\nrun_id:" id "\r\n~"
 #define KEYSPACE "$10\r\ndb0:keys=1\r\n~"
 #define MEMCACHED(time, uptime)                                                                    \
 	"VERSION 1\r\n~STAT time " time "\r\nSTAT uptime " uptime "\r\nEND\r\n~"
@@ -86,6 +87,16 @@ static void a_broken_connection_is_resumed_only_with_the_same_process(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(played.access.problem, "has restarted"));
 }
 
+static void each_pass_may_read_another_replica(void)
+{
+	CU_ASSERT(play(&source_of_redis,
+		       REPLICA("a") KEYSPACE NO_KEYS REPLICA("b") KEYSPACE NO_KEYS));
+	CU_ASSERT(source_of_redis.read(&played));
+	CU_ASSERT(!play(&source_of_redis, REPLICA("a") KEYSPACE "!~" REPLICA("b") NO_KEYS));
+	CU_ASSERT(play(&source_of_redis, RUN("a") KEYSPACE NO_KEYS RUN("b") KEYSPACE NO_KEYS));
+	CU_ASSERT(!source_of_redis.read(&played));
+}
+
 static void an_error_does_not_repeat_the_password(void)
 {
 	static const char script[] = "-ERR invalid password 'sesame'\r\n~";
@@ -123,6 +134,7 @@ int main(void)
 		UNIT_TEST(a_slot_that_has_left_and_returned_is_listed_again),
 		UNIT_TEST(only_a_list_with_its_end_is_complete),
 		UNIT_TEST(a_broken_connection_is_resumed_only_with_the_same_process),
+		UNIT_TEST(each_pass_may_read_another_replica),
 		UNIT_TEST(an_error_does_not_repeat_the_password),
 		UNIT_TEST(urls_are_read_or_refused),
 		{ 0 },
