@@ -2,6 +2,7 @@
 /* What must hold: one server of each epoch, parked requests end, all settles, every key can be read. */
 #include "tests/simulation/sim_state.h"
 
+#include <assert.h>
 #include <inttypes.h>
 
 #define VERIFY_US_MAX (UINT64_C(20) * 1000000)
@@ -289,6 +290,7 @@ static void check_place(struct sim *sim, uint32_t client, uint32_t partition)
 
 static void check_places(struct sim *sim, uint32_t readers, uint64_t settled_stamp)
 {
+	assert(readers > 0);
 	if (!(sim->faults & SIM_FAULT_REBIRTH) || sim->faults & SIM_FAULT_STALE ||
 	    (sim->faults & SIM_FAULT_RESIZE && sim->history.is_evicting))
 		return;
