@@ -157,7 +157,7 @@ void client_wait(struct godwit *client, uint64_t deadline_us);
 /* The present time, also noted in client->now_us. */
 uint64_t client_now_us(struct godwit *client);
 
-/* Frees the values of the last blocking call. */
-void client_values_free(struct godwit *client);
+/* Frees a list of values that a blocking call has returned. Accepts NULL. */
+void client_values_free(struct client_value *values);
 
 #endif

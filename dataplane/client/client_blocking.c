@@ -40,9 +40,24 @@ static enum godwit_status submit_when_possible(struct godwit *client,
 	return status;
 }
 
+/* Takes the values of the last blocking call from the handle. The present call's arguments may
+ * point into them, so it frees them only when it has copied all its arguments. A call from a
+ * callback is refused, and takes nothing.
+ */
+static struct client_value *take_last_values(struct godwit *client)
+{
+	struct client_value *values = client->values;
+
+	if (client->is_in_callback)
+		return NULL;
+	client->values = NULL;
+	return values;
+}
+
 static size_t run(struct godwit *client, describe_operation *describe, const void *source,
 		  size_t count, struct godwit_result *results)
 {
+	struct client_value *last_values = take_last_values(client);
 	size_t ok_count = 0;
 
 	if (client->is_in_callback) {
@@ -51,7 +66,6 @@ static size_t run(struct godwit *client, describe_operation *describe, const voi
 		return 0;
 	}
 	client_renew_after_fork(client);
-	client_values_free(client);
 	client_now_us(client);
 	for (size_t i = 0; i < count; i++) {
 		struct godwit_operation operation = { 0 };
@@ -64,6 +78,7 @@ static size_t run(struct godwit *client, describe_operation *describe, const voi
 		if (status != GODWIT_OK)
 			results[i] = (struct godwit_result){ .status = status };
 	}
+	client_values_free(last_values);
 	while (client->blocked)
 		wait_for_one(client);
 	while (client_login_is_worth_waiting(&client->login, client->now_us))
@@ -287,12 +302,15 @@ enum godwit_status godwit_get_with_flags(struct godwit *client, const void *key,
 					 uint32_t *client_flags, struct godwit_result *result)
 {
 	struct godwit_operation operation = on_key(GODWIT_OP_GET_FLAGS, key, key_size);
+	/* The key may be among these values, and the second attempt still needs it. */
+	struct client_value *last_values = take_last_values(client);
 	struct godwit_result unwanted;
 
 	if (!result)
 		result = &unwanted;
 	if (run_one(client, &operation, result) == GODWIT_UNSUPPORTED)
 		godwit_get(client, key, key_size, result);
+	client_values_free(last_values);
 	*client_flags = (uint32_t)result->number;
 	return result->status;
 }

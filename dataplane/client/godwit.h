@@ -301,8 +301,10 @@ struct godwit_result {
  *
  * Each call waits for the outcome of its operation, at most timeout_ms, and returns its status.
  * 'result' may be NULL; otherwise it is filled in, whatever the status is. result->value stays valid
- * until the next blocking call on the handle, or godwit_close(). Callbacks of asynchronous operations
- * may be called during a blocking call.
+ * until the next blocking call on the handle, or godwit_close(). It may be passed to that next call
+ * as a key or a value, in any operation of a batch too: the call copies its arguments before it
+ * frees the earlier results. Callbacks of asynchronous operations may be called during a blocking
+ * call.
  */
 
 GODWIT_API enum godwit_status godwit_get(struct godwit *client, const void *key, size_t key_size,
@@ -379,8 +381,8 @@ GODWIT_API enum godwit_status godwit_ttl(struct godwit *client, const void *key,
  *
  * Operations are packed into as few datagrams as possible, grouped by the server port that serves
  * their keys. results[i] belongs to operation i. Each operation has its own outcome: a batch is not
- * atomic. The values of all results stay valid until the next blocking call on the handle. Returns the
- * number of results that are GODWIT_OK.
+ * atomic. The values of all results stay valid until the next blocking call on the handle, and may
+ * be that call's keys and values. Returns the number of results that are GODWIT_OK.
  */
 
 GODWIT_API size_t godwit_execute(struct godwit *client, const struct godwit_operation *operations,

@@ -335,6 +335,65 @@ static void every_status_has_a_text(void)
 	CU_ASSERT_STRING_EQUAL(godwit_version(), GODWIT_VERSION);
 }
 
+/* The item is its own key. free() overwrites the beginning of a block, so a value that was freed
+ * too early fails these cases also without a sanitizer.
+ */
+static struct fake_server *open_and_read(struct godwit_result *read)
+{
+	struct fake_server *fake = open_one();
+
+	CU_ASSERT_EQUAL(godwit_set(fake->client, "self", 4, "self", 4, 0, NULL), GODWIT_OK);
+	CU_ASSERT_EQUAL_FATAL(godwit_get(fake->client, "self", 4, read), GODWIT_OK);
+	return fake;
+}
+
+static void a_result_may_be_the_next_calls_key_and_value(void)
+{
+	struct godwit_result read;
+	struct fake_server *fake = open_and_read(&read);
+
+	CU_ASSERT_EQUAL(
+		godwit_cas(fake->client, read.value, 4, read.version, read.value, 4, 0, &read),
+		GODWIT_OK);
+	godwit_get(fake->client, "self", 4, &read);
+	CU_ASSERT_TRUE(is_value(&read, "self"));
+	fake_server_destroy(fake);
+}
+
+static void a_result_lasts_through_a_batch_that_waits_midway(void)
+{
+	enum { COUNT = 9000 };
+	static struct godwit_key keys[COUNT];
+	static struct godwit_result results[COUNT];
+	struct fake_server *fake = open_and_read(results);
+
+	for (size_t i = 0; i < COUNT; i++)
+		keys[i] = (struct godwit_key){ results->value, results->value_size };
+	CU_ASSERT_EQUAL(godwit_get_many(fake->client, keys, COUNT, results), COUNT);
+	fake_server_destroy(fake);
+}
+
+static bool refuse_once(struct fake_server *fake, struct fake_port *port,
+			const struct wire_header *header, const uint8_t *bytes, size_t size)
+{
+	fake->intercept = NULL;
+	fake_server_refuse(fake, port, header, bytes, size, WIRE_UNSUPPORTED, NULL, 0);
+	return true;
+}
+
+static void a_result_lasts_through_a_call_that_asks_twice(void)
+{
+	struct godwit_result read;
+	struct fake_server *fake = open_and_read(&read);
+	uint32_t flags;
+
+	fake->intercept = refuse_once;
+	CU_ASSERT_EQUAL(godwit_get_with_flags(fake->client, read.value, 4, &flags, &read),
+			GODWIT_OK);
+	CU_ASSERT_TRUE(is_value(&read, "self"));
+	fake_server_destroy(fake);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -354,6 +413,9 @@ int main(void)
 		UNIT_TEST(ping_tries_every_seed),
 		UNIT_TEST(info_tells_limits_and_map),
 		UNIT_TEST(every_status_has_a_text),
+		UNIT_TEST(a_result_may_be_the_next_calls_key_and_value),
+		UNIT_TEST(a_result_lasts_through_a_batch_that_waits_midway),
+		UNIT_TEST(a_result_lasts_through_a_call_that_asks_twice),
 		{ NULL, NULL },
 	};
 
