@@ -209,6 +209,7 @@ static void take_operation(struct load_worker *worker, struct operation *operati
 		return;
 	}
 	tally_add(&tally->statuses[counted_as(operation)][reply->status], 1);
+	worker->burst_errors += tally_is_error(reply->status);
 	if (worker->settings->ledger)
 		verify(worker, operation, reply, tally);
 	if (worker->phase.kind != LOAD_RUN)

@@ -3,6 +3,7 @@
 #include "dataplane/loadgen/load_timeline.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 struct timeline *timeline_create(uint32_t capacity)
 {
@@ -14,18 +15,23 @@ struct timeline *timeline_create(uint32_t capacity)
 	return timeline;
 }
 
-void timeline_add(struct timeline *timeline, const struct histogram *all, double now_seconds)
+void timeline_add(struct timeline *timeline, const struct histogram *all, uint64_t errors,
+		  double now_seconds)
 {
 	struct histogram *interval = &timeline->interval;
+	uint64_t failed;
 
 	if (timeline->count == timeline->capacity)
 		return;
 	*interval = *all;
 	histogram_subtract(interval, &timeline->seen);
+	/* A running worker counts an error before its latency, which the next interval then has. */
+	failed = MIN(errors - timeline->errors, histogram_count(interval));
+	timeline->errors += failed;
 	timeline->points[timeline->count++] = (struct timeline_point){
 		.from_seconds = timeline->seconds,
 		.seconds = now_seconds - timeline->seconds,
-		.ops = histogram_count(interval),
+		.ops = histogram_count(interval) - failed,
 		.p50_ns = histogram_percentile(interval, 50.0),
 		.p99_ns = histogram_percentile(interval, 99.0),
 		.max_ns = interval->max,

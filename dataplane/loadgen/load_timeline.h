@@ -12,7 +12,7 @@ struct timeline_point {
 	double from_seconds;
 	/* The interval lasted this long. */
 	double seconds;
-	/* This many operations were answered in the interval. */
+	/* This many operations were answered without an error in the interval. */
 	uint64_t ops;
 	/* These three latencies are 0 if no operation was answered. */
 	uint64_t p50_ns;
@@ -25,6 +25,8 @@ struct timeline {
 	/* This is the run's latency histogram as it was at the end of the last interval. */
 	struct histogram seen;
 	struct histogram interval;
+	/* So many errors were subtracted from the recorded intervals. */
+	uint64_t errors;
 	/* The intervals that were recorded so far cover this many seconds. */
 	double seconds;
 	uint32_t count;
@@ -38,8 +40,10 @@ struct timeline {
 struct timeline *timeline_create(uint32_t capacity);
 
 /* Records the interval since the last call, unless the timeline is full. 'all' has the latencies of
- * the whole run, 'now_seconds' after the start of the measured time.
+ * the whole run, 'now_seconds' after the start of the measured time, and 'errors' of its operations
+ * have failed.
  */
-void timeline_add(struct timeline *timeline, const struct histogram *all, double now_seconds);
+void timeline_add(struct timeline *timeline, const struct histogram *all, uint64_t errors,
+		  double now_seconds);
 
 #endif

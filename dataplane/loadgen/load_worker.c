@@ -158,13 +158,14 @@ static uint32_t receive(struct load_worker *worker)
 	now = clock_now();
 	worker->burst_datagrams = 0;
 	worker->burst_ops = 0;
+	worker->burst_errors = 0;
 	for (uint32_t i = 0; i < count; i++) {
 		if (!worker->settings->login || load_seal_open(worker, &datagrams[i], now))
 			load_reply_take(worker, &datagrams[i], now);
 	}
 	tally = load_worker_tally(worker, now);
 	tally_add(&tally->received_datagrams, worker->burst_datagrams);
-	tally_add(&tally->received_ops, worker->burst_ops);
+	tally_add(&tally->received_ops, worker->burst_ops - worker->burst_errors);
 	transport->ops->release(transport, datagrams, count);
 	return count;
 }

@@ -68,6 +68,8 @@ struct load_worker {
 	struct tally *rest;       /* of all others */
 	uint32_t burst_datagrams; /* answered in the burst at hand, and their operations */
 	uint32_t burst_ops;
+	/* So many of 'burst_ops' were answered with an error. */
+	uint32_t burst_errors;
 	uint32_t outstanding; /* datagrams */
 	bool exhausted;       /* the phase has no more operations */
 	uint64_t expire_next; /* ticks: when to look for requests without reply again */

@@ -14,6 +14,9 @@
 #define ABSENT_SHARE_MAX 0.5
 /* This share of the datagrams may take a detour, by another node or another thread. */
 #define DETOUR_SHARE_MAX 0.1
+/* From these shares of errors among the operations on, a run gets a warning, or is invalid. */
+#define ERROR_SHARE_WARNING 0.01
+#define ERROR_SHARE_INVALID 0.5
 
 /* ---- judging ---- */
 
@@ -121,6 +124,16 @@ static void warn_of_absent_keys(struct report *report)
 		     100.0 * absent, (unsigned long long)report->options->workload.key_count);
 }
 
+static void judge_errors(struct report *report, double failed)
+{
+	if (failed >= ERROR_SHARE_INVALID)
+		blame(report, "%.0f %% of the operations got an error: see their statuses",
+		      100.0 * failed);
+	else if (failed >= ERROR_SHARE_WARNING)
+		warn(report, "%.0f %% of the operations got an error, and are no throughput",
+		     100.0 * failed);
+}
+
 /* Judges whether the run has measured what the options ask for. */
 static void judge_subject(struct report *report)
 {
@@ -133,8 +146,7 @@ static void judge_subject(struct report *report)
 		ops += tally_ops(measured, kind);
 		errors += tally_errors(measured, kind);
 	}
-	if (ops > 0 && errors == ops)
-		blame(report, "every operation was answered with an error");
+	judge_errors(report, share(errors, ops));
 	if (forwarded > DETOUR_SHARE_MAX)
 		blame(report,
 		      "%.0f %% of the datagrams were forwarded in spite of --follow-map: see that "

@@ -143,12 +143,17 @@ static void add_point(struct runner *runner, uint64_t now)
 {
 	const struct clock_rate *clock = &runner->settings->clock;
 	struct histogram *latency = calloc(1, sizeof(*latency));
+	uint64_t errors = 0;
 
 	runner->point_at += clock_ticks(clock, runner->plan->interval_seconds);
 	if (!latency)
 		return;
 	merge_measured_latencies(runner, latency);
-	timeline_add(runner->result->timeline, latency,
+	for (uint32_t i = 0; i < runner->created; i++) {
+		for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++)
+			errors += tally_errors(runner->workers[i]->measured, kind);
+	}
+	timeline_add(runner->result->timeline, latency, errors,
 		     clock_seconds(clock, now - runner->phase.measure_from));
 	free(latency);
 }

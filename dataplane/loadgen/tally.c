@@ -70,10 +70,13 @@ uint64_t tally_ops(const struct tally *tally, unsigned kind)
 
 uint64_t tally_errors(const struct tally *tally, unsigned kind)
 {
-	const uint64_t *statuses = tally->statuses[kind];
+	uint64_t errors = 0;
 
-	return tally_ops(tally, kind) - statuses[WIRE_OK] - statuses[WIRE_NOT_FOUND] -
-	       statuses[WIRE_EXISTS_ALREADY] - statuses[WIRE_VERSION_MISMATCH];
+	for (unsigned status = 0; status < WIRE_STATUS_COUNT; status++) {
+		if (tally_is_error(status))
+			errors += __atomic_load_n(&tally->statuses[kind][status], __ATOMIC_RELAXED);
+	}
+	return errors;
 }
 
 const char *tally_status_name(unsigned status)

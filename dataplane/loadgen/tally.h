@@ -25,6 +25,7 @@ struct tally {
 	uint64_t unsent;  /* of these: not at all */
 	uint64_t blocked; /* turns: a datagram was due, no flow had room for it */
 	uint64_t received_datagrams; /* replies, by the time they came in */
+	/* So many operations of these replies got an answer that is no error. */
 	uint64_t received_ops;
 	uint64_t unexpected;  /* replies nobody waits for: late, duplicated or foreign */
 	uint64_t malformed;   /* replies that make no sense, or refuse the datagram as a whole */
@@ -59,9 +60,14 @@ void tally_subtract(struct tally *from, const struct tally *earlier);
 /* Adds the latencies of all kinds. */
 void tally_merge_latencies(struct histogram *into, const struct tally *tally);
 
-/* Operations of 'kind' that were answered, and those answered neither OK, nor NOT_FOUND, nor as a
- * conflict of writers (EXISTS_ALREADY, VERSION_MISMATCH).
- */
+/* Returns whether an enum wire_status is an error. A miss or a conflict of writers is none. */
+static inline bool tally_is_error(unsigned status)
+{
+	return status != WIRE_OK && status != WIRE_NOT_FOUND && status != WIRE_EXISTS_ALREADY &&
+	       status != WIRE_VERSION_MISMATCH;
+}
+
+/* These count the operations of 'kind' that were answered, and those that got an error. */
 uint64_t tally_ops(const struct tally *tally, unsigned kind);
 uint64_t tally_errors(const struct tally *tally, unsigned kind);
 

@@ -12,11 +12,11 @@ static void test_each_point_has_its_own_latencies(void)
 
 	histogram_record(all, 100, 98);
 	histogram_record(all, 900, 2);
-	timeline_add(timeline, all, 0.5);
-	timeline_add(timeline, all, 0.75);
+	timeline_add(timeline, all, 0, 0.5);
+	timeline_add(timeline, all, 0, 0.75);
 	histogram_record(all, 200, 10);
-	timeline_add(timeline, all, 1.0);
-	timeline_add(timeline, all, 1.5); /* there is no room */
+	timeline_add(timeline, all, 0, 1.0);
+	timeline_add(timeline, all, 0, 1.5); /* there is no room */
 	CU_ASSERT_EQUAL(timeline->count, 3);
 
 	CU_ASSERT_EQUAL(timeline->points[0].from_seconds, 0.0);

@@ -200,7 +200,7 @@ static void test_a_run_that_measured_something_else_is_invalid(void)
 	fixture_init(&fixture, NULL);
 	memset(fixture.result.measured->statuses, 0, sizeof(fixture.result.measured->statuses));
 	fixture.result.measured->statuses[OPERATION_GET][WIRE_DENIED] = 1000;
-	check_invalid(&fixture, "every operation");
+	check_invalid(&fixture, "100 % of the operations");
 }
 
 static void test_limits_are_the_callers(void)
@@ -297,6 +297,19 @@ static void test_gets_of_keys_that_are_not_there_are_a_warning(void)
 	fixture_fini(&fixture);
 }
 
+static void test_some_errors_warn_and_most_make_a_run_invalid(void)
+{
+	struct fixture fixture;
+
+	fixture_init(&fixture, NULL);
+	fixture.result.measured->statuses[OPERATION_GET][WIRE_TOO_LARGE] = 900000;
+	judge(&fixture);
+	CU_ASSERT(report_is_valid(&fixture.report));
+	CU_ASSERT_PTR_NOT_NULL(strstr(fixture.report.warnings[0], "47 % of the operations"));
+	fixture.result.measured->statuses[OPERATION_GET][WIRE_TOO_LARGE] = 1100000;
+	check_invalid(&fixture, "52 % of the operations");
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -308,6 +321,7 @@ int main(void)
 		UNIT_TEST(test_an_unwritable_file_is_an_error),
 		UNIT_TEST(test_a_file_is_tried_before_the_run),
 		UNIT_TEST(test_gets_of_keys_that_are_not_there_are_a_warning),
+		UNIT_TEST(test_some_errors_warn_and_most_make_a_run_invalid),
 		{ NULL, NULL },
 	};
 

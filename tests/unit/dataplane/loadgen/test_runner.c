@@ -683,6 +683,28 @@ static void a_slow_server_is_not_flooded_with_hellos(void)
 	trial_fini(&trial);
 }
 
+static void test_errors_are_no_throughput(void)
+{
+	struct trial trial;
+	uint64_t misses, ops = 0;
+
+	trial_init(&trial, "get=1,set=4");
+	trial.options.load = false;
+	trial.options.verify = false;
+	trial.options.interval_seconds = 0.1;
+	trial.responder->no_space = true;
+	trial_run(&trial);
+	CU_ASSERT(blamed(&trial, "got an error"));
+	misses = tally_ops(trial.result.measured, OPERATION_GET);
+	CU_ASSERT(misses > 0);
+	CU_ASSERT_EQUAL(SUM(&trial, received_ops),
+			misses + tally_ops(trial.result.rest, OPERATION_GET));
+	for (uint32_t i = 0; i < trial.result.timeline->count; i++)
+		ops += trial.result.timeline->points[i].ops;
+	CU_ASSERT_EQUAL(ops, misses);
+	trial_fini(&trial);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -716,6 +738,7 @@ int main(void)
 		UNIT_TEST(test_each_step_is_answered_and_all_keys_are_verified),
 		UNIT_TEST(test_a_wrong_step_ends_the_run),
 		UNIT_TEST(a_slow_server_is_not_flooded_with_hellos),
+		UNIT_TEST(test_errors_are_no_throughput),
 		{ NULL, NULL },
 	};
 
