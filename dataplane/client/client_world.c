@@ -9,12 +9,13 @@
 
 #include "dataplane/client/client_address.h"
 
+/* NTP does not slew this clock, so a write's age can be compared with a time that a node tells. */
 static uint64_t os_now_us(void *context)
 {
 	struct timespec now;
 
 	(void)context;
-	clock_gettime(CLOCK_MONOTONIC, &now);
+	clock_gettime(CLOCK_MONOTONIC_RAW, &now);
 	return (uint64_t)now.tv_sec * 1000000u + (uint64_t)now.tv_nsec / 1000u;
 }
 

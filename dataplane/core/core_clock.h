@@ -24,6 +24,8 @@ struct core_clock {
 	uint64_t ns_per_tick_scaled; /* << CORE_CLOCK_SHIFT */
 	uint64_t now_ms;             /* the last answer */
 	uint32_t doubts;             /* pairs not believed, in a row */
+	/* This is CLOCK_MONOTONIC, or CLOCK_MONOTONIC_RAW, which NTP does not slew. */
+	clockid_t id;
 };
 
 #define CORE_CLOCK_ANCHOR_NS UINT64_C(1000000000)
@@ -32,6 +34,10 @@ struct core_clock {
 #define CORE_CLOCK_SHIFT 32u
 #define CORE_CLOCK_DOUBT_NS UINT64_C(200000)
 #define CORE_CLOCK_DOUBTS_MAX 100u
+/* A longer time between a thread's two readings of a clock is a gap: the thread was paused, or the
+ * clock has jumped. An idle thread sleeps at most half as long.
+ */
+#define CORE_CLOCK_GAP_MS 1000
 
 static inline uint64_t core_clock_read_ns(clockid_t id)
 {
@@ -67,7 +73,7 @@ static inline void core_clock_anchor(struct core_clock *clock, uint64_t tsc, uin
 
 static inline void core_clock_anchor_again(struct core_clock *clock, uint64_t tsc)
 {
-	uint64_t ns = core_clock_read_ns(CLOCK_MONOTONIC);
+	uint64_t ns = core_clock_read_ns(clock->id);
 
 	/* after a much longer time than the usual there is nothing to compare with */
 	if (tsc - clock->anchor_tsc < 2 * clock->anchor_ticks &&
@@ -79,14 +85,15 @@ static inline void core_clock_anchor_again(struct core_clock *clock, uint64_t ts
 }
 
 /* 'tsc' is the time stamp counter now, 'tsc_hz' its rate. */
-static inline void core_clock_init(struct core_clock *clock, uint64_t epoch_ns, uint64_t tsc,
-				   uint64_t tsc_hz)
+static inline void core_clock_init(struct core_clock *clock, clockid_t id, uint64_t epoch_ns,
+				   uint64_t tsc, uint64_t tsc_hz)
 {
+	clock->id = id;
 	clock->epoch_ns = epoch_ns;
 	clock->anchor_ticks = tsc_hz * (CORE_CLOCK_ANCHOR_NS / 1000000u) / 1000u;
 	clock->ns_per_tick_scaled = (UINT64_C(1000000000) << CORE_CLOCK_SHIFT) / tsc_hz;
 	clock->now_ms = 0;
-	core_clock_anchor(clock, tsc, core_clock_read_ns(CLOCK_MONOTONIC));
+	core_clock_anchor(clock, tsc, core_clock_read_ns(id));
 }
 
 /* Never less than the last answer. */

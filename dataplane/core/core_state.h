@@ -61,6 +61,8 @@ struct core_shared {
 	uint64_t boot_id;           /* another one at each start */
 	uint64_t clock_epoch_ns;    /* see core_clock.h */
 	uint64_t started_ms;        /* by the cores' clocks */
+	/* With this epoch, the cores' raw clocks showed 'started_ms' at the start too. */
+	uint64_t raw_epoch_ns;
 	uint32_t parked_max;        /* requests of each worker; 0 = PARKED_MAX */
 	uint32_t backups_min;       /* writes to a partition with fewer in step are refused */
 	bool polls_kernel; /* each poll of the port is a system call */
@@ -310,6 +312,16 @@ struct core {
 	bool had_command; /* the last turn has worked for the control plane */
 	struct segment_joiner *joiner;
 	struct segment_cutter *cutter;
+
+	struct core_clock raw_clock;
+	/* The raw clock shows 'raw_ms' for so many ticks after this time stamp. */
+	uint64_t raw_tsc;
+	uint64_t raw_ticks;
+	/* These two measure ages that are compared between machines: see core_time.h. */
+	uint64_t raw_ms;
+	uint64_t steady_ms;
+	/* The last gap in the core's time was at this value of 'steady_ms'. */
+	uint64_t last_gap_ms;
 
 	struct core_guest guest;
 	struct core_parking parking;

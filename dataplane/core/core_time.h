@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Derives a core's item time from its clock, so that a jump of that clock expires no item.
+/* Derives a core's times from its clocks, so that a jump or a slew expires no item, and executes
+ * no write twice.
  *
  * The item time stands still while the node's lease is over. A far jump ends the lease in the same
  * reading of the clock, so no sweep, write or replica ever sees the wrong time. The control thread
@@ -74,12 +75,27 @@ static inline uint64_t core_time_calendar_ms(const struct core *core)
 	return core_unix_ms(core) + core->item_shift_ms - core->told_shift_ms;
 }
 
-/* Updates core->now_ms and the core's item clock, and returns the CPU's time stamp counter. */
+/* Advances the core's 'raw_ms' and 'steady_ms' to a new reading of the raw clock.
+ *
+ * After a failover, a write is sent anew if it is younger than the new owner's log of answers. Two
+ * machines measure these ages, and NTP may slew their monotonic clocks by a tenth, so both use the
+ * raw clock. The write must never seem too young, so its age goes by 'raw_ms'. The log must never
+ * seem too old, so its age goes by 'steady_ms', which leaves out each gap: that may be a jump of
+ * the clock, in which no time has passed.
+ */
+void core_time_advance_raw(struct core *core, uint64_t raw_ms);
+
+/* Reads the raw clock at the time stamp 'tsc', and notes for how long that reading holds. */
+void core_time_read_raw(struct core *core, uint64_t tsc);
+
+/* Reads the core's clocks, sets its times, and returns the CPU's time stamp counter. */
 static inline uint64_t core_time_read(struct core *core)
 {
 	const uint64_t tsc = rte_rdtsc();
 
 	__atomic_store_n(&core->now_ms, core_clock_now_ms(&core->clock, tsc), __ATOMIC_RELAXED);
+	if (unlikely(tsc - core->raw_tsc >= core->raw_ticks))
+		core_time_read_raw(core, tsc);
 	core_time_update(core);
 	return tsc;
 }

@@ -59,6 +59,8 @@ struct proxy_world {
 	/* This points to the routes of the current turn. */
 	const struct route_table *const *route;
 	const uint64_t *now_ms;
+	/* This points to a time that NTP does not slew, for the ages of writes. */
+	const uint64_t *raw_ms;
 	/* This is the index of the core, or PROXY_CONTROL_THREAD. */
 	uint32_t index;
 	/* Takes a packet to the core that is to dispatch it. */

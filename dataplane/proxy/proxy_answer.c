@@ -168,7 +168,7 @@ static bool take_queried(struct proxy *proxy, struct proxy_request *request)
 	/* The proxy has encoded this operation itself, so it is valid. */
 	assert(op.value);
 	if (!wire_query_conclude(reply, wire_meta_opcode(&op),
-				 proxy_now_ms(proxy) - write->opened_ms))
+				 *proxy->world.raw_ms - write->opened_raw_ms))
 		return false;
 	reply->opcode = op.opcode;
 	reply->value = memcpy(request->number, reply->value, sizeof(request->number));

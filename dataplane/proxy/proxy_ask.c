@@ -122,7 +122,7 @@ static struct proxy_datagram *open_datagram(struct proxy *proxy, uint32_t destin
 	datagram->token = proxy->token;
 	datagram->destination = destination;
 	datagram->map_version = route_of(proxy)->map_version;
-	datagram->opened_ms = proxy_now_ms(proxy);
+	datagram->opened_raw_ms = *proxy->world.raw_ms;
 	datagram->size = WIRE_HEADER_SIZE;
 	datagram->reply_size = WIRE_HEADER_SIZE;
 	datagram->interval_ms = REQUEST_LOCAL_REPEAT_MS;

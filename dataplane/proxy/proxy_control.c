@@ -58,6 +58,7 @@ struct proxy_control {
 	const struct core_shared *shared;
 	const struct route_table *route;
 	uint64_t now_ms;
+	uint64_t raw_ms;
 	struct proxy *proxy;
 	struct control_jobs jobs;
 	uint32_t count;
@@ -98,9 +99,17 @@ static uint8_t on_answer(void *context, struct proxy_request *request)
 	return 0;
 }
 
+/* Tests have no port, and their time is only what they pass in. */
+static void read_raw_clock(struct proxy_control *control)
+{
+	control->raw_ms = control->shared->port ? core_clock_read_ns(CLOCK_MONOTONIC_RAW) / 1000000u
+						: control->now_ms;
+}
+
 static void set_time(struct proxy_control *control, uint64_t now_ms)
 {
 	control->now_ms = now_ms;
+	read_raw_clock(control);
 	control->route = control->shared->route;
 }
 
@@ -117,6 +126,7 @@ int proxy_control_create(struct proxy_control **result, const struct core_shared
 		return -ENOMEM;
 	world.route = &control->route;
 	world.now_ms = &control->now_ms;
+	world.raw_ms = &control->raw_ms;
 	if (getrandom(&seed, sizeof(seed), 0) == (ssize_t)sizeof(seed))
 		error = proxy_create(&control->proxy, &world, seed, on_answer, NULL);
 	if (error != 0) {
@@ -309,6 +319,8 @@ static void take_answers(struct proxy_control *control, struct rte_ring *answers
 	for (uint32_t i = 0; i < REQUEST_LOCAL_ANSWERS_MAX; i++) {
 		if (rte_ring_sc_dequeue(answers, (void **)&mbuf) != 0)
 			return;
+		/* A write would seem too young by a time from before its answer came. */
+		read_raw_clock(control);
 		proxy_answer(control->proxy, mbuf);
 	}
 }

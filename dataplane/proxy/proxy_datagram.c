@@ -66,6 +66,7 @@ struct proxy_world proxy_world_of(struct core *core)
 	return (struct proxy_world){ .shared = core->shared,
 				     .route = &core->route,
 				     .now_ms = &core->now_ms,
+				     .raw_ms = &core->raw_ms,
 				     .index = core->index,
 				     .send = send_by_core,
 				     .flush = flush_core,

@@ -69,7 +69,8 @@ struct proxy_datagram {
 	uint32_t interval_ms;
 	/* The partition map had this version when the datagram got its first request. */
 	uint32_t map_version;
-	uint64_t opened_ms;
+	/* The datagram got its first request at this time of the world's 'raw_ms'. */
+	uint64_t opened_raw_ms;
 	/* The datagram was last transmitted at this time. */
 	uint64_t sent_ms;
 	uint64_t due_ms;

@@ -38,7 +38,7 @@ static bool has_successor(struct proxy *proxy, const struct proxy_datagram *data
 {
 	return datagram->has_write && datagram->is_unanswered &&
 	       request_local_needs_query(route_of(proxy), datagram->map_version,
-					 proxy_now_ms(proxy) - datagram->opened_ms);
+					 *proxy->world.raw_ms - datagram->opened_raw_ms);
 }
 
 static void query_all(struct proxy *proxy, struct proxy_datagram *datagram)

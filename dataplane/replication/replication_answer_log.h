@@ -22,7 +22,8 @@ struct logged_answer {
 };
 
 /* This ring keeps the owner's latest answers to writes, and is searched only after a failover. An
- * answer arrives after its write, so the last writes may lack theirs.
+ * answer arrives after its write, so the last writes may lack theirs. All its times are the
+ * worker's 'steady_ms'.
  *
  * Thread safety: only the partition's worker uses it.
  */

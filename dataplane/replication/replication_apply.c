@@ -224,7 +224,7 @@ uint64_t replication_apply_end(struct replication_apply *apply, uint32_t partiti
 	apply->new_count -= !taken->is_whole;
 	answer_log_close(&taken->answers,
 			 partition_version(shard_partition(apply->shard, partition)),
-			 apply->now_ms);
+			 apply->steady_ms);
 	taken->copy = 0;
 	__atomic_store_n(&taken->instance, NOBODY, __ATOMIC_RELAXED);
 	return instance->clock_ms;
@@ -425,7 +425,7 @@ void replication_apply_set_blank(struct replication_apply *apply, struct item **
 
 struct copy_source *replication_apply_take(struct replication_apply *apply, struct copy_instance is,
 					   uint16_t port, const uint8_t *body, size_t size,
-					   uint64_t now_ms)
+					   uint64_t now_ms, uint64_t steady_ms)
 {
 	const struct wire_copy_head head = wire_copy_head_read(body);
 	struct instance *instance = is.token == 0 ? NULL : find_instance(apply, is);
@@ -454,6 +454,7 @@ struct copy_source *replication_apply_take(struct replication_apply *apply, stru
 		apply->number_before = source->number;
 	apply->source = source;
 	apply->now_ms = source->heard_ms = now_ms;
+	apply->steady_ms = steady_ms;
 	source->has_gap |= head.number > source->number + 1;
 	if (head.number != source->number + 1 || !has_room_to_refuse(apply, source) ||
 	    !replication_records_take(apply, body + WIRE_COPY_HEAD_SIZE, body + size))

@@ -120,7 +120,7 @@ struct copy_source;
 
 /* Processes a COPY datagram from UDP 'port' of 'instance'. 'body' has the 'size' bytes behind the
  * wire header, at least WIRE_COPY_HEAD_SIZE. Returns the stream to acknowledge after the burst, or
- * NULL if the datagram is ignored.
+ * NULL if the datagram is ignored. The two times are those of struct core.
  *
  * The writes of successive COPYs are gathered into one batch, which is faster. So 'body' is
  * borrowed until replication_apply_finish(), and the worker calls nothing else of this module or of
@@ -128,7 +128,8 @@ struct copy_source;
  */
 struct copy_source *replication_apply_take(struct replication_apply *apply,
 					   struct copy_instance instance, uint16_t port,
-					   const uint8_t *body, size_t size, uint64_t now_ms);
+					   const uint8_t *body, size_t size, uint64_t now_ms,
+					   uint64_t steady_ms);
 
 /* Names the unpublished item into which the next COPY's value was decrypted (see
  * transport_part_copy.h). 'blank' is as in struct copied_write, or NULL for an ordinary COPY.

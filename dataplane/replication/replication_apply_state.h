@@ -127,6 +127,7 @@ struct replication_apply {
 	/* This is the number of the stream's last applied datagram before the present batch. */
 	uint64_t number_before;
 	uint64_t now_ms;
+	uint64_t steady_ms;
 	/* This points to the new item into which the present datagram's value was decrypted. It is
 	 * NULL if the value is in the datagram.
 	 */

@@ -116,7 +116,6 @@ bool replication_core_turn(struct core *core)
 {
 	struct replication *replication = core->replication;
 
-	replication_watch_clock(replication, core->now_ms);
 	if (replication->arrival_count > 0)
 		replication_take_all(core);
 	replication->is_full =

@@ -166,14 +166,14 @@ static void rule_out(struct core *core, struct request *request, uint16_t partit
 		     const struct wire_query *query, uint64_t reach_ms)
 {
 	const struct queried_write write = { query->token, query->session_id, query->sequence,
-					     core->now_ms + QUERY_LIST_MS, partition };
+					     core->steady_ms + QUERY_LIST_MS, partition };
 	struct copy_outs *outs = &core->replication->out[partition];
 
 	if (!replication_wait_may_tell(core, partition, RECALLED_SIZE)) {
 		request_reply_retry(core, request, WIRE_RECALL);
 		return;
 	}
-	if (!query_list_add(core->replication->queried, &write, core->now_ms)) {
+	if (!query_list_add(core->replication->queried, &write, core->now_ms, core->steady_ms)) {
 		core_count(&core->counters, COUNT_RECALL_LIST_FULL);
 		reply_not_seen(core, request, 0);
 		return;
@@ -192,7 +192,7 @@ void replication_query_answer(struct core *core, struct request *request, uint32
 	const struct logged_answer *found =
 		answer_log_find(log, tag_of(query.token, query.sequence, query.index));
 	bool may_remove = query.opcode == WIRE_DELETE || query.opcode == WIRE_META;
-	uint64_t reach_ms = answer_log_reach_ms(log, may_remove, core->now_ms);
+	uint64_t reach_ms = answer_log_reach_ms(log, may_remove, core->steady_ms);
 	struct dedup_slot dedup_slot;
 
 	if (query.token == 0) {
@@ -203,9 +203,8 @@ void replication_query_answer(struct core *core, struct request *request, uint32
 		reply_known(core, request, found->status, found->told, found->number);
 		return;
 	}
-	/* After a jump of the clock, the log would seem to reach back further than it does. */
-	replication_watch_clock(core->replication, core->now_ms);
-	reach_ms = RTE_MIN(reach_ms, core->now_ms - core->replication->awake_ms);
+	/* A jump of the clock may have expired the replay window with this node's own answer. */
+	reach_ms = RTE_MIN(reach_ms, core->steady_ms - core->last_gap_ms);
 	switch (replay_begin(core->replay, query.session_id, query.token, query.sequence,
 			     core->now_ms, &dedup_slot)) {
 	case REPLAY_NEW:

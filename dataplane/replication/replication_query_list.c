@@ -61,7 +61,8 @@ static struct entry *entry_at(const struct query_list *list, uint64_t position)
 }
 
 /* Makes the replay window drop the write. If it knows the write already, nothing is needed. */
-static void block(struct replay_table *replay, const struct queried_write *write, uint64_t now_ms)
+static void block(struct replay_table *replay, const struct queried_write *write, uint64_t now_ms,
+		  uint64_t left_ms)
 {
 	static const struct replay_binding nobody = { .token = 1 };
 	struct dedup_slot dedup_slot;
@@ -71,26 +72,21 @@ static void block(struct replay_table *replay, const struct queried_write *write
 	if (verdict == REPLAY_NEW)
 		replay_bind(replay, dedup_slot, &nobody);
 	else if (verdict == REPLAY_NO_WINDOW)
-		replay_bar(replay, write->token, now_ms, write->until_ms);
+		replay_bar(replay, write->token, now_ms, now_ms + left_ms);
 }
 
-bool query_list_add(struct query_list *list, const struct queried_write *write, uint64_t now_ms)
+bool query_list_add(struct query_list *list, const struct queried_write *write, uint64_t now_ms,
+		    uint64_t steady_ms)
 {
 	while (list->expired < list->last &&
-	       entry_at(list, list->expired + 1)->write.until_ms <= now_ms)
+	       entry_at(list, list->expired + 1)->write.until_ms <= steady_ms)
 		list->expired++;
-	block(list->replay, write, now_ms);
+	block(list->replay, write, now_ms, write->until_ms - steady_ms);
 	if (list->last - list->expired == QUERY_LIST_MAX)
 		return false;
 	*entry_at(list, ++list->last) = (struct entry){ *write, list->newest[write->partition] };
 	list->newest[write->partition] = list->last;
 	return true;
-}
-
-void query_list_prolong(struct query_list *list, uint64_t gap_ms)
-{
-	for (uint64_t position = list->expired + 1; position <= list->last; position++)
-		entry_at(list, position)->write.until_ms += gap_ms;
 }
 
 void query_list_clear(struct query_list *list, uint32_t partition)

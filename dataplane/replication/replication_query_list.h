@@ -23,6 +23,7 @@ struct queried_write {
 	uint64_t token;
 	uint32_t session_id;
 	uint32_t sequence;
+	/* This is a time of the worker's 'steady_ms', so no jump of the clock ends the entry. */
 	uint64_t until_ms;
 	uint16_t partition;
 };
@@ -35,12 +36,10 @@ void query_list_destroy(struct query_list *list);
 uint64_t query_list_bytes_max(void);
 
 /* Makes this worker drop 'write' if it still arrives, and lists it for new copies. Returns false if
- * the list is full.
+ * the list is full. The two times are those of struct core.
  */
-bool query_list_add(struct query_list *list, const struct queried_write *write, uint64_t now_ms);
-
-/* Keeps each write longer by 'gap_ms', a time that the clock shows but that may not have passed. */
-void query_list_prolong(struct query_list *list, uint64_t gap_ms);
+bool query_list_add(struct query_list *list, const struct queried_write *write, uint64_t now_ms,
+		    uint64_t steady_ms);
 
 /* Forgets the writes of a partition that this node has dropped. A later copy brings them again. */
 void query_list_clear(struct query_list *list, uint32_t partition);

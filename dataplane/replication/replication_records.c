@@ -328,7 +328,7 @@ static bool take_check(struct replication_apply *apply, uint16_t partition,
 	if (record->marks & WIRE_COPY_SWEPT)
 		partition_note_swept(shard_partition(apply->shard, partition));
 	shard_end_merging(apply->shard, shard_partition(apply->shard, partition));
-	answer_log_confirm(&apply->taken[partition].answers, apply->now_ms);
+	answer_log_confirm(&apply->taken[partition].answers, apply->steady_ms);
 	return true;
 }
 
@@ -365,7 +365,7 @@ static __rte_always_inline bool take_answer(struct replication_apply *apply, uin
 			       .number = record->value_size >= 2 * sizeof(uint64_t)
 						 ? wire_get_u64(record->value + 8)
 						 : 0,
-			       .at_ms = apply->now_ms & WIRE_COPY_EXPIRY_MAX,
+			       .at_ms = apply->steady_ms & WIRE_COPY_EXPIRY_MAX,
 			       .status = record->flags,
 		       });
 	return true;
@@ -401,8 +401,8 @@ static bool take_queried(struct replication_apply *apply, uint16_t partition,
 	write.token = wire_get_u64(record->value);
 	write.session_id = wire_get_u32(record->value + 8);
 	write.sequence = wire_get_u32(record->value + 12);
-	write.until_ms = apply->now_ms + wire_get_u32(record->value + 16);
-	if (!query_list_add(apply->queried, &write, apply->now_ms)) {
+	write.until_ms = apply->steady_ms + wire_get_u32(record->value + 16);
+	if (!query_list_add(apply->queried, &write, apply->now_ms, apply->steady_ms)) {
 		core_count(apply->counters, COUNT_RECALL_LIST_FULL);
 		give_up(apply, partition, WIRE_REFUSED_NO_SPACE);
 	}

@@ -250,7 +250,7 @@ bool replication_send_open(struct core *core, struct partition *partition,
 		out->queried_next = query_list_first(replication->queried, command->partition);
 		answer_log_confirm(
 			replication_apply_answers(replication->apply, command->partition),
-			core->now_ms);
+			core->steady_ms);
 	}
 	set_state(replication, out, is_resumed ? COPY_WHOLE : COPY_SENDING);
 	return true;
@@ -562,13 +562,13 @@ void replication_send_queried(const struct core *core, struct copy_out *out,
 {
 	uint8_t value[WIRE_COPY_RECALLED_SIZE];
 
-	if (!out->feed.partition || write->until_ms <= core->now_ms)
+	if (!out->feed.partition || write->until_ms <= core->steady_ms)
 		return;
 	wire_put_u64(value, write->token);
 	wire_put_u32(value + 8, write->session_id);
 	wire_put_u32(value + 12, write->sequence);
 	wire_put_u32(value + 16,
-		     (uint32_t)RTE_MIN(write->until_ms - core->now_ms, (uint64_t)QUERY_LIST_MS));
+		     (uint32_t)RTE_MIN(write->until_ms - core->steady_ms, (uint64_t)QUERY_LIST_MS));
 	replication_feed_tell(&out->feed,
 			      &(struct wire_copy_record){ .kind = WIRE_COPY_RECALLED,
 							  .value = value,
@@ -580,8 +580,6 @@ void replication_send_queried(const struct core *core, struct copy_out *out,
  */
 static bool pass_on_queried(const struct core *core, struct copy_out *out)
 {
-	/* A command can get here before the turn has noticed a jump of the clock. */
-	replication_watch_clock(core->replication, core->now_ms);
 	for (uint32_t i = 0; i < PASSED_ON_MAX && replication_feed_has_room(&out->feed); i++) {
 		const struct queried_write *write =
 			query_list_next(core->replication->queried, &out->queried_next);

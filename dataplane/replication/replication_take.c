@@ -34,7 +34,8 @@ static struct copy_source *take(struct core *core, struct copy_arrival *arrival)
 				    arrival->blank ? &arrival->blank : NULL);
 	return replication_apply_take(core->replication->apply, instance, view->source_port,
 				      view->payload + WIRE_HEADER_SIZE,
-				      view->payload_size - WIRE_HEADER_SIZE, core->now_ms);
+				      view->payload_size - WIRE_HEADER_SIZE, core->now_ms,
+				      core->steady_ms);
 }
 
 /* Sends the acknowledgement in the buffer of the stream's last COPY. */

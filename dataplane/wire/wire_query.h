@@ -63,13 +63,13 @@ static inline bool wire_status_is_refusal(uint8_t status)
 }
 
 /* Turns the reply to a RECALL, which must be no refusal, into the reply to its write, or into RETRY
- * if the write was not executed. The write was first sent 'age_ms' ago. Returns false if its
- * outcome stays unknown.
+ * if the write was not executed. The write was first sent 'age_ms' ago by CLOCK_MONOTONIC_RAW.
+ * Returns false if its outcome stays unknown.
  */
 static inline bool wire_query_conclude(struct wire_reply_op *reply, uint8_t opcode, uint64_t age_ms)
 {
 	const struct wire_opcode_rule *rule = wire_opcode_rule(opcode);
-	/* This margin allows for clocks that round and differ in speed. */
+	/* This margin allows for rounding, and for oscillators that differ in speed. */
 	uint64_t doubt_ms = 3 + age_ms / 512;
 
 	if (reply->value_size != sizeof(uint64_t))

@@ -165,7 +165,8 @@ static void create_node(enum kind kind, enum role role)
 	core = node->unit.cores[0];
 	replay_table_destroy(core->replay);
 	require(replay_table_create(&core->replay, NULL) == 0, "no memory");
-	core_clock_init(&core->clock, core_clock_epoch(), rte_rdtsc(), rte_get_tsc_hz() * SLOWNESS);
+	core_clock_init(&core->clock, CLOCK_MONOTONIC, core_clock_epoch(), rte_rdtsc(),
+			rte_get_tsc_hz() * SLOWNESS);
 	core->now_ms = core_clock_now_ms(&core->clock, rte_rdtsc());
 	for (uint32_t i = 0; i < SESSIONS; i++)
 		node->clients[i] = open_session(core, number, (uint16_t)(5000 + i));

@@ -452,6 +452,7 @@ static void start_hashed(void)
 	for (uint32_t i = 0; i < HASHED_WORKERS; i++) {
 		hashed.workers[i].core->clock.anchor_ticks = UINT64_MAX;
 		hashed.workers[i].core->clock.ns_per_tick_scaled = 0;
+		hashed.workers[i].core->raw_ticks = UINT64_MAX;
 	}
 }
 

@@ -246,7 +246,8 @@ static void create(void)
 	for (uint32_t i = 0; i < WORKERS; i++) {
 		struct core *core = bench.node.cores[i];
 
-		core_clock_init(&core->clock, epoch_ns, rte_rdtsc(), rte_get_tsc_hz());
+		core_clock_init(&core->clock, CLOCK_MONOTONIC, epoch_ns, rte_rdtsc(),
+				rte_get_tsc_hz());
 		core->now_ms = core_clock_now_ms(&core->clock, rte_rdtsc());
 		open_session(core, &bench.clients[i]);
 	}

@@ -134,7 +134,8 @@ static void take(struct replication_apply *apply, struct fuzz_reader *reader, ui
 		wire_put_u64(body + 8, wire_get_u64(body + 8) % (*number + 1));
 		wire_put_u32(body + 24, 1);
 	}
-	source = replication_apply_take(apply, instance, PORT, body, size, fixture.now_ms);
+	source = replication_apply_take(apply, instance, PORT, body, size, fixture.now_ms,
+					fixture.now_ms);
 	replication_apply_finish(apply);
 	if (!source)
 		return;

@@ -153,7 +153,7 @@ static void create_core(struct unit_node *node, const struct unit_node_options *
 		"no sessions");
 	require(replay_table_create(&parts.replay, &replay) == 0, "no replay windows");
 	require(core_create(&node->cores[i], &parts) == 0, "no core");
-	node->cores[i]->now_ms = START_MS;
+	node->cores[i]->now_ms = node->cores[i]->raw_ms = node->cores[i]->steady_ms = START_MS;
 	node->cores[i]->route = node->route;
 }
 
@@ -381,12 +381,20 @@ void unit_node_command(struct unit_node *node, struct partition_command *command
 	}
 }
 
-void unit_node_advance(struct unit_node *node, uint64_t ms)
+void unit_node_advance_slewed(struct unit_node *node, uint64_t ms, uint64_t raw_ms)
 {
 	for (uint32_t i = 0; i < node->shared->worker_count; i++) {
-		node->cores[i]->now_ms += ms;
-		core_time_update(node->cores[i]);
+		struct core *core = node->cores[i];
+
+		core->now_ms += ms;
+		core_time_advance_raw(core, core->raw_ms + raw_ms);
+		core_time_update(core);
 	}
+}
+
+void unit_node_advance(struct unit_node *node, uint64_t ms)
+{
+	unit_node_advance_slewed(node, ms, ms);
 }
 
 void unit_node_settle(struct unit_node *node)

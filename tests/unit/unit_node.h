@@ -99,6 +99,8 @@ void unit_node_set_access(struct unit_node *node, uint32_t partition, enum route
 
 /* Moves the node's clock; it starts at a fixed time. */
 void unit_node_advance(struct unit_node *node, uint64_t ms);
+/* Advances the workers' monotonic clocks by 'ms', and their raw clocks by 'raw_ms'. */
+void unit_node_advance_slewed(struct unit_node *node, uint64_t ms, uint64_t raw_ms);
 
 /* All readers are quiescent: completes grace periods and gives every shard background work until none is left. */
 void unit_node_settle(struct unit_node *node);

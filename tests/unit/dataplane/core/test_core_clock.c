@@ -10,7 +10,7 @@ static void it_tells_unix_milliseconds(void)
 {
 	struct core_clock clock;
 
-	core_clock_init(&clock, core_clock_epoch(), rte_rdtsc(), rte_get_tsc_hz());
+	core_clock_init(&clock, CLOCK_MONOTONIC, core_clock_epoch(), rte_rdtsc(), rte_get_tsc_hz());
 	for (int i = 0; i < 20; i++) {
 		uint64_t before_ms = core_clock_read_ns(CLOCK_REALTIME) / 1000000;
 		uint64_t now_ms = core_clock_now_ms(&clock, rte_rdtsc());
@@ -29,7 +29,7 @@ static void it_never_goes_back(void)
 	uint64_t last_ms;
 
 	/* a counter said to run at half its rate makes the clock run ahead until the next anchor */
-	core_clock_init(&clock, core_clock_epoch(), tsc, hz / 2);
+	core_clock_init(&clock, CLOCK_MONOTONIC, core_clock_epoch(), tsc, hz / 2);
 	last_ms = core_clock_now_ms(&clock, tsc);
 	for (uint64_t step = 0; step < 300; step++) {
 		uint64_t now_ms = core_clock_now_ms(&clock, tsc + step * hz / 100);
@@ -45,7 +45,7 @@ static void it_starts_where_it_is_told(void)
 	uint64_t tsc = rte_rdtsc();
 	uint64_t epoch_ns = UINT64_C(4000000000) * 1000000000 - core_clock_read_ns(CLOCK_MONOTONIC);
 
-	core_clock_init(&clock, epoch_ns, tsc, rte_get_tsc_hz());
+	core_clock_init(&clock, CLOCK_MONOTONIC, epoch_ns, tsc, rte_get_tsc_hz());
 	CU_ASSERT_TRUE(core_clock_now_ms(&clock, tsc) - UINT64_C(4000000000000) < 1000);
 	CU_ASSERT_TRUE(core_clock_now_ms(&clock, tsc + rte_get_tsc_hz() / 2) -
 			       UINT64_C(4000000000500) <
@@ -59,7 +59,7 @@ static void a_pause_between_two_readings_is_no_time(void)
 	struct core_clock clock;
 	uint64_t now_ms;
 
-	core_clock_init(&clock, core_clock_epoch(), rte_rdtsc(), hz);
+	core_clock_init(&clock, CLOCK_MONOTONIC, core_clock_epoch(), rte_rdtsc(), hz);
 	clock.anchor_tsc -= hz + hz / 20; /* as if that had been a second ago */
 	clock.anchor_ns -= 1050000000;
 	core_clock_now_ms(&clock, rte_rdtsc() - hz / 100);
@@ -74,7 +74,7 @@ static void a_jump_is_believed_in_the_end(void)
 	uint64_t hz = rte_get_tsc_hz();
 	struct core_clock clock;
 
-	core_clock_init(&clock, core_clock_epoch(), rte_rdtsc(), hz);
+	core_clock_init(&clock, CLOCK_MONOTONIC, core_clock_epoch(), rte_rdtsc(), hz);
 	clock.anchor_tsc -= hz + hz / 20;
 	clock.anchor_ns -= 3000000000;
 	for (uint32_t i = 0; i <= CORE_CLOCK_DOUBTS_MAX; i++)

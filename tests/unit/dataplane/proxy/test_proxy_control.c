@@ -478,7 +478,7 @@ static struct story *fail_over(bool loses_replies, uint64_t age_ms)
 	for (uint32_t i = 0; i < 300; i++)
 		CU_ASSERT(look_after(story, 10));
 	answer_log_confirm(replication_apply_answers(move_target->replication->apply, 3),
-			   move_target->now_ms - age_ms);
+			   move_target->steady_ms - age_ms);
 	unit_cluster_believe(&story->cluster, A, 3, A, 3);
 	return story;
 }

@@ -120,7 +120,7 @@ static inline struct copy_source *deliver(struct pair *pair, const struct flight
 
 	pair->bodies[pair->body_count++] = memcpy(body, flight->payload + WIRE_HEADER_SIZE, size);
 	return replication_apply_take(pair->apply, owner_instance, PORT, body, size,
-				      pair->owner.now_ms);
+				      pair->owner.now_ms, pair->owner.now_ms);
 }
 
 static inline void end_burst(struct pair *pair)

@@ -29,7 +29,7 @@ static bool is_answered(struct pair *pair, struct copy_instance instance, uint16
 
 	wire_copy_head_write(body, &(struct wire_copy_head){ .number = 1, .stream = 1 });
 	source = replication_apply_take(pair->apply, instance, port, body, sizeof(body),
-					pair->owner.now_ms);
+					pair->owner.now_ms, pair->owner.now_ms);
 	replication_apply_finish(pair->apply);
 	return source != NULL;
 }
@@ -627,7 +627,8 @@ static void a_copy_is_as_quiet_as_its_own_stream(void)
 	CU_ASSERT(replication_apply_begin(pair->apply, 1, 99, owner_instance, true));
 	wire_copy_head_write(body, &head);
 	CU_ASSERT_PTR_NOT_NULL(replication_apply_take(pair->apply, owner_instance, 1, body,
-						      sizeof(body), answered_ms + 1000));
+						      sizeof(body), answered_ms + 1000,
+						      answered_ms + 1000));
 	replication_apply_finish(pair->apply);
 	CU_ASSERT_EQUAL(replication_apply_answered_ms(pair->apply, 0), answered_ms);
 	CU_ASSERT_EQUAL(replication_apply_answered_ms(pair->apply, 1), answered_ms + 1000);

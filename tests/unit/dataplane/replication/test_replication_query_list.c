@@ -36,7 +36,7 @@ static bool add(struct fixture fixture, uint64_t token, uint32_t sequence, uint6
 	const struct queried_write write = { token, SESSION, sequence, now_ms + QUERY_LIST_MS,
 					     sequence % 2 };
 
-	return query_list_add(fixture.list, &write, now_ms);
+	return query_list_add(fixture.list, &write, now_ms, now_ms);
 }
 
 static uint32_t count(struct fixture fixture, uint32_t partition)

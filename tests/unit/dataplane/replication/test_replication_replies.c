@@ -132,8 +132,10 @@ static void query_late_write(void)
 	CU_ASSERT(reply.flags & WIRE_REPLY_NOT_SEEN);
 }
 
-/* Returns how far back an owner says that it knows all writes, 3 s after its log began. */
-static uint64_t find_reach_ms(uint32_t jump_ms)
+/* Returns how far back an owner says that it knows all writes, 3 s after its log began. Its
+ * monotonic and its raw clock make the given steps meanwhile.
+ */
+static uint64_t find_reach_ms(uint32_t step_ms, uint32_t raw_step_ms)
 {
 	const struct core *core;
 
@@ -141,9 +143,9 @@ static uint64_t find_reach_ms(uint32_t jump_ms)
 	core = cluster.nodes[OWNER].cores[0];
 	pass(1);
 	answer_log_confirm(replication_apply_answers(core->replication->apply, partition),
-			   core->now_ms);
+			   core->steady_ms);
 	pass(2900);
-	unit_cluster_advance(&cluster, jump_ms);
+	unit_node_advance_slewed(&cluster.nodes[OWNER], step_ms, raw_step_ms);
 	pass(100);
 	query_late_write();
 	unit_cluster_destroy(&cluster);
@@ -152,8 +154,8 @@ static uint64_t find_reach_ms(uint32_t jump_ms)
 
 static void a_jump_of_the_clock_adds_nothing_to_the_known_time(void)
 {
-	CU_ASSERT(find_reach_ms(0) >= 3000);
-	CU_ASSERT(find_reach_ms(6000) <= 3000);
+	CU_ASSERT_EQUAL(find_reach_ms(0, 0), 3000);
+	CU_ASSERT_EQUAL(find_reach_ms(6000, 6000), 100);
 }
 
 static bool would_backup_execute_late_write(void)
@@ -192,6 +194,11 @@ static void a_jump_of_the_clock_expires_no_queried_write(void)
 	unit_cluster_destroy(&cluster);
 }
 
+static void a_slew_adds_nothing_to_the_known_time(void)
+{
+	CU_ASSERT_EQUAL(find_reach_ms(240, 0), 3000);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -207,6 +214,7 @@ int main(void)
 		UNIT_TEST(a_backup_drops_a_queried_write),
 		UNIT_TEST(a_new_copy_drops_a_write_that_was_queried_before),
 		UNIT_TEST(a_jump_of_the_clock_expires_no_queried_write),
+		UNIT_TEST(a_slew_adds_nothing_to_the_known_time),
 		{ NULL, NULL },
 	};
 
