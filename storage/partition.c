@@ -423,6 +423,16 @@ struct partition_listener *partition_listen(struct partition *partition,
 	return before;
 }
 
+void partition_set_tidying(struct partition *partition, bool is_tidying)
+{
+	partition->is_tidying = is_tidying;
+}
+
+bool partition_is_tidying(const struct partition *partition)
+{
+	return partition->is_tidying;
+}
+
 bool partition_tell_used(struct partition *partition, const struct item *item)
 {
 	return !partition->is_watched || !partition->listener ||

@@ -60,6 +60,7 @@ struct partition {
 	bool is_copy;          /* staging; another node owns it */
 	bool is_merging;       /* see partition_begin_copy() */
 	bool is_resting;       /* see partition_rest() */
+	bool is_tidying;       /* see partition_set_tidying() */
 	struct partition_export *export; /* NULL: it is not migrating */
 	struct partition_listener *listener; /* NULL: nobody listens */
 	uint64_t sequence_first;             /* see version_first_sequence() */

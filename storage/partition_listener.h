@@ -37,6 +37,12 @@ struct partition;
 struct partition_listener *partition_listen(struct partition *partition,
 					    struct partition_listener *listener);
 
+/* While a partition is tidying, its writes answer no request: items expire or are evicted, or a
+ * delayed flush falls due. A listener may ask for that when it is told of a write (owner).
+ */
+void partition_set_tidying(struct partition *partition, bool is_tidying);
+bool partition_is_tidying(const struct partition *partition);
+
 /* False: the listener wants to be told again. */
 bool partition_tell_used(struct partition *partition, const struct item *item);
 

@@ -328,7 +328,7 @@ static uint64_t remove_item(struct shard *shard, struct partition *partition, st
 	return version;
 }
 
-/* Returns how many were more than tombstones. */
+/* Removes items that no request has named. Returns how many were more than tombstones. */
 uint32_t shard_remove_all(struct shard *shard, struct partition *partition, struct item **items,
 			  uint32_t count)
 {
@@ -337,7 +337,9 @@ uint32_t shard_remove_all(struct shard *shard, struct partition *partition, stru
 	for (uint32_t i = 0; i < count; i++) {
 		if (unlikely(item_is_manifest(items[i])))
 			large_reads_forget(shard, partition, large_manifest_of(items[i]).id);
+		partition_set_tidying(partition, true);
 		remove_item(shard, partition, items[i], shard_digest_of(shard, items[i]));
+		partition_set_tidying(partition, false);
 		removed += !(item_flags(items[i]) & ITEM_TOMBSTONE);
 	}
 	return removed;

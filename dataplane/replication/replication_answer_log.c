@@ -8,6 +8,7 @@
 
 #include <assert.h>
 #include <stddef.h>
+#include <sys/param.h>
 
 void answer_log_init(struct answer_log *log, struct logged_answer *answers, uint32_t count)
 {
@@ -27,22 +28,21 @@ static uint64_t count_kept(const struct answer_log *log)
 
 void answer_log_confirm(struct answer_log *log, uint64_t now_ms)
 {
-	log->has_open_write = false;
-	log->has_open_removal = false;
+	log->open_write_ms = 0;
+	log->open_removal_ms = 0;
 	if (log->since_ms == 0)
 		log->since_ms = now_ms;
 }
 
-void answer_log_close(struct answer_log *log, uint64_t version, uint64_t last_ms)
+void answer_log_close(struct answer_log *log, uint64_t version)
 {
 	for (uint64_t i = 0; i < count_kept(log); i++) {
 		if (log->answers[i].version > version) /* its write found no memory */
 			log->answers[i].tag = 0;
 	}
-	if (log->has_open_write && log->since_ms != 0)
-		log->since_ms = last_ms;
-	if (log->has_open_removal)
-		log->removals_since_ms = last_ms;
+	if (log->since_ms != 0)
+		log->since_ms = MAX(log->since_ms, log->open_write_ms);
+	log->removals_since_ms = MAX(log->removals_since_ms, log->open_removal_ms);
 }
 
 const struct logged_answer *answer_log_find(const struct answer_log *log, uint64_t tag)

@@ -38,10 +38,11 @@ struct answer_log {
 	uint64_t since_ms;
 	/* Answers to DELETE and META from before this time may be missing from the log. */
 	uint64_t removals_since_ms;
-	/* A write has arrived since the last answer, so its own answer may be missing. */
-	bool has_open_write;
-	/* A removal has arrived since the last answer. That is usual, because items expire. */
-	bool has_open_removal;
+	/* A write or a removal has arrived at these times, and no answer since. 0 means none. The
+	 * missing answer can only belong to a request that was sent before that time.
+	 */
+	uint64_t open_write_ms;
+	uint64_t open_removal_ms;
 };
 
 /* Makes an empty log in the array 'answers', which must outlive it. 'count' is the array's length,
@@ -55,16 +56,16 @@ static inline void answer_log_add(struct answer_log *log, const struct logged_an
 {
 	log->answers[log->count++ & log->mask] = *answer;
 	__builtin_prefetch(&log->answers[(log->count + 2) & log->mask], 1);
-	log->has_open_write = false;
-	log->has_open_removal = false;
+	log->open_write_ms = 0;
+	log->open_removal_ms = 0;
 }
 
 /* Notes that no answer is outstanding, and that the log will get every later one. */
 void answer_log_confirm(struct answer_log *log, uint64_t now_ms);
 /* Notes that nothing more comes from this owner, and discards answers to writes after 'version',
- * which the copy lacks. The last record came no later than 'last_ms'.
+ * which the copy lacks.
  */
-void answer_log_close(struct answer_log *log, uint64_t version, uint64_t last_ms);
+void answer_log_close(struct answer_log *log, uint64_t version);
 
 /* Returns the answer to the write 'tag', or NULL. */
 const struct logged_answer *answer_log_find(const struct answer_log *log, uint64_t tag);

@@ -223,8 +223,7 @@ uint64_t replication_apply_end(struct replication_apply *apply, uint32_t partiti
 	apply->copy_count--;
 	apply->new_count -= !taken->is_whole;
 	answer_log_close(&taken->answers,
-			 partition_version(shard_partition(apply->shard, partition)),
-			 apply->steady_ms);
+			 partition_version(shard_partition(apply->shard, partition)));
 	taken->copy = 0;
 	__atomic_store_n(&taken->instance, NOBODY, __ATOMIC_RELAXED);
 	return instance->clock_ms;

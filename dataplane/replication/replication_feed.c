@@ -137,10 +137,16 @@ static __rte_noinline void put_write(struct replication_feed *feed, const struct
 		put_item(feed, item);
 }
 
+static uint8_t cause_mark(const struct replication_feed *feed)
+{
+	return partition_is_tidying(feed->partition) ? WIRE_COPY_UNASKED : 0;
+}
+
 static void put_removal(struct replication_feed *feed, const struct item *item, uint64_t version)
 {
-	const struct record record = record_of_removal(item, version);
+	struct record record = record_of_removal(item, version);
 
+	record.marks = cause_mark(feed);
 	feed->removed = version;
 	put_record(feed, WIRE_COPY_REMOVE, &record);
 }
@@ -149,6 +155,7 @@ static void put_flush(struct replication_feed *feed, const struct record *flush)
 {
 	const struct wire_copy_record record = {
 		.kind = record_flushes_database(flush) ? WIRE_COPY_DATABASE_FLUSH : WIRE_COPY_FLUSH,
+		.marks = cause_mark(feed),
 		.version = flush->version,
 		.expires_at_ms = flush->expires_at_ms,
 		.value = flush->value,

@@ -137,6 +137,21 @@ static bool has_xmeta(const struct wire_copy_record *record)
 	return record->value_size == ITEM_XMETA_SIZE;
 }
 
+/* Notes that the owner's answer to the record is outstanding, if a request may have caused it. */
+static __rte_always_inline void await_answer(struct replication_apply *apply, uint16_t partition,
+					     enum copied_kind kind,
+					     const struct wire_copy_record *record)
+{
+	struct answer_log *log = &apply->taken[partition].answers;
+
+	if ((kind == COPIED_REMOVE || kind == COPIED_FLUSH) && (record->marks & WIRE_COPY_UNASKED))
+		return;
+	if (kind == COPIED_REMOVE)
+		log->open_removal_ms = apply->steady_ms;
+	else if (kind <= COPIED_DATABASE_FLUSH && !(record->flags & WIRE_COPY_PART))
+		log->open_write_ms = apply->steady_ms;
+}
+
 static __rte_always_inline struct copied_write *add_write(struct replication_apply *apply,
 							  uint16_t partition, enum copied_kind kind,
 							  const struct wire_copy_record *record)
@@ -145,10 +160,7 @@ static __rte_always_inline struct copied_write *add_write(struct replication_app
 	struct copied_write *write = &apply->writes[apply->count];
 	bool has_key = record->key_size > 0;
 
-	if (kind == COPIED_REMOVE)
-		apply->taken[partition].answers.has_open_removal = true;
-	else if (kind <= COPIED_DATABASE_FLUSH && !(record->flags & WIRE_COPY_PART))
-		apply->taken[partition].answers.has_open_write = true;
+	await_answer(apply, partition, kind, record);
 	apply->places[apply->count++] =
 		(struct record_place){ apply->source->number + 1, apply->position };
 	*write = (struct copied_write){

@@ -92,7 +92,7 @@ enum wire_copy_flag {
 	WIRE_COPY_MANIFEST = 0x20,
 };
 
-/* These marks go with PUT, TOUCH and CHECK. A node ignores those that it does not know. */
+/* A node ignores the marks of a record that it does not know. */
 enum wire_copy_mark {
 	/* The item has been used since the key was inserted. */
 	WIRE_COPY_USED = 0x01,
@@ -101,6 +101,8 @@ enum wire_copy_mark {
 	/* In a CHECK record, this says that the owner has removed all items of flushed databases.
 	 */
 	WIRE_COPY_SWEPT = 0x04,
+	/* No request has caused this REMOVE or FLUSH, so no ANSWER follows it. */
+	WIRE_COPY_UNASKED = 0x08,
 };
 
 #define WIRE_COPY_TAG_SIZE 8u

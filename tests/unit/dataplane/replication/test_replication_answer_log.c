@@ -39,12 +39,12 @@ static void a_record_without_its_answer_may_be_of_any_write(void)
 	struct answer_log log;
 
 	fill(&log, places, 2);
-	log.has_open_removal = true;
-	answer_log_close(&log, 3, 500);
+	log.open_removal_ms = 500;
+	answer_log_close(&log, 3);
 	CU_ASSERT_EQUAL(answer_log_reach_ms(&log, false, 1000), 900);
 	CU_ASSERT_EQUAL(answer_log_reach_ms(&log, true, 1000), 500);
-	log.has_open_write = true;
-	answer_log_close(&log, 4, 600);
+	log.open_write_ms = 600;
+	answer_log_close(&log, 4);
 	CU_ASSERT_EQUAL(answer_log_reach_ms(&log, false, 1000), 400);
 }
 
@@ -54,7 +54,7 @@ static void an_answer_without_its_write_is_forgotten(void)
 	struct answer_log log;
 
 	fill(&log, places, 3);
-	answer_log_close(&log, 2, 500);
+	answer_log_close(&log, 2);
 	CU_ASSERT_PTR_NOT_NULL(answer_log_find(&log, 2));
 	CU_ASSERT_PTR_NULL(answer_log_find(&log, 3));
 }

@@ -143,7 +143,7 @@ static void a_touch_that_the_copy_lacks_is_forgotten(void)
 	begin();
 	CU_ASSERT(ask(by_cas(WIRE_TOUCH)));
 	/* as if the copy had stayed at the version before, which is the CAS value */
-	answer_log_close(backup_log(), reply.version, 0);
+	answer_log_close(backup_log(), reply.version);
 	query(WIRE_TOUCH);
 	CU_ASSERT(reply.flags & WIRE_REPLY_NOT_SEEN);
 	unit_cluster_destroy(&cluster);
@@ -157,7 +157,7 @@ static void a_removal_without_its_answer_may_be_of_a_meta(void)
 		begin();
 		client.sequence++;
 		order(BACKUP, PARTITION_STOP_COPY);
-		backup_log()->has_open_removal = true;
+		backup_log()->open_removal_ms = cluster.nodes[BACKUP].cores[0]->steady_ms;
 		query(opcodes[i]);
 		CU_ASSERT(reply.flags & WIRE_REPLY_NOT_SEEN);
 		CU_ASSERT_EQUAL(wire_get_u64(reply.value) >= 1000, opcodes[i] == WIRE_SET);
@@ -188,6 +188,62 @@ static void a_miss_waits_for_the_write_that_has_expired(void)
 	unit_cluster_destroy(&cluster);
 }
 
+/* Fails over, and returns for how long the new owner knows that it has not seen a delete. */
+static uint64_t find_reach_of_deletes_ms(void)
+{
+	client.sequence++;
+	order(BACKUP, PARTITION_STOP_COPY);
+	query(WIRE_DELETE);
+	CU_ASSERT(reply.flags & WIRE_REPLY_NOT_SEEN);
+	unit_cluster_destroy(&cluster);
+	return wire_get_u64(reply.value);
+}
+
+static uint64_t backups_version(void)
+{
+	return partition_version(shard_partition(cluster.nodes[BACKUP].cores[0]->shard, partition));
+}
+
+static void an_expiry_or_a_due_flush_is_no_unanswered_write(void)
+{
+	static const uint8_t opcodes[] = { WIRE_TOUCH, WIRE_FLUSH };
+
+	for (size_t i = 0; i < sizeof(opcodes); i++) {
+		struct wire_request_op op = unit_operation(opcodes[i], KEY, NULL);
+
+		begin();
+		op.flags = WIRE_HAS_TTL;
+		op.ttl_ms = 50;
+		CU_ASSERT(ask(op) && reply.status == WIRE_OK);
+		for (uint32_t ms = 0; ms < 60000 && backups_version() == reply.version; ms++)
+			pass(1);
+		CU_ASSERT(backups_version() > reply.version);
+		CU_ASSERT(find_reach_of_deletes_ms() >= 1000);
+	}
+}
+
+/* The owner removes the key as for a request, but sends no answer. Release 0.5.0 does that for each
+ * expiry.
+ */
+static void an_unanswered_removal_casts_no_doubt_on_later_deletes(void)
+{
+	struct core *owner;
+	uint64_t version, reach_ms;
+
+	begin();
+	owner = cluster.nodes[OWNER].cores[0];
+	/* The worker's batch still has the key of its last request. */
+	owner->batch.keys.count = 1;
+	owner->batch.keys.keys[0].bytes = (const uint8_t *)KEY;
+	shard_lookup(owner->shard, &owner->batch.keys);
+	CU_ASSERT_EQUAL(shard_remove(owner->shard, &owner->batch.keys, 0, &version), STATUS_OK);
+	owner->batch.keys.count = 0;
+	/* The owner's next CHECK, after a second, would end the doubt. */
+	pass(500);
+	reach_ms = find_reach_of_deletes_ms();
+	CU_ASSERT(reach_ms >= 500 && reach_ms < 600);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -198,6 +254,8 @@ int main(void)
 		UNIT_TEST(a_removal_without_its_answer_may_be_of_a_meta),
 		UNIT_TEST(a_set_carries_its_answer_to_a_backup_that_knows_how),
 		UNIT_TEST(a_miss_waits_for_the_write_that_has_expired),
+		UNIT_TEST(an_expiry_or_a_due_flush_is_no_unanswered_write),
+		UNIT_TEST(an_unanswered_removal_casts_no_doubt_on_later_deletes),
 		{ NULL, NULL },
 	};
 
