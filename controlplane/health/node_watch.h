@@ -69,7 +69,7 @@ bool node_watch_is_stalled(const struct node_watch *watch);
 /* For how long the worker that has stalled longest has done so; 0 = none is stalled. */
 uint64_t node_watch_stalled_ms(const struct node_watch *watch);
 
-/* As counter_watch_troubles(), at the last sample. */
+/* Returns the bits of node_health.troubles that follow from the counters at the last sample. */
 uint32_t node_watch_troubles(const struct node_watch *watch);
 
 /* Whether the cluster lets this node serve now. */

@@ -427,8 +427,8 @@ struct front_dialect {
 	 * dialect keeps no pointer to that value.
 	 */
 	void (*moved)(struct front_slot *slot);
-	/* Frees what it can of a session whose connection is closed, but whose operations are still
-	 * under way. It is called after each answer.
+	/* Frees what it can of a session whose connection is closed, and may begin the last operations
+	 * of a command. It is called again after each answer, until no operation is under way.
 	 */
 	void (*leave)(struct front_session *session);
 	/* The host's 'states' gets a zeroed block of so many bytes for the dialect. */

@@ -13,6 +13,8 @@
 #include "dataplane/resp/resp_rename.h"
 #include "dataplane/resp/resp_script.h"
 #include "dataplane/resp/resp_share.h"
+#include "dataplane/resp/resp_unlock.h"
+#include "dataplane/wire/wire_slot.h"
 
 /* ---- splitting ---- */
 
@@ -61,6 +63,43 @@ static int compare_tasks(const void *left, const void *right)
 	return order != 0 ? order : (a > b) - (a < b);
 }
 
+static int compare_tags(const void *left, const void *right)
+{
+	const struct resp_word a = (*(struct resp_task *const *)left)->key,
+			       b = (*(struct resp_task *const *)right)->key;
+	size_t a_size = a.size, b_size = b.size;
+	const uint8_t *a_tag = wire_slot_tag(a.at, &a_size), *b_tag = wire_slot_tag(b.at, &b_size);
+
+	return resp_word_compare((struct resp_word){ a_tag, (uint32_t)a_size },
+				 (struct resp_word){ b_tag, (uint32_t)b_size });
+}
+
+/* Returns whether the tasks, which are sorted by key, may write two keys with one hash tag. It
+ * overwrites the array.
+ */
+static bool writes_tag_twice(struct resp_task **tasks, uint32_t count)
+{
+	bool has_tag = false, is_listed = false;
+	uint32_t key_count = 0;
+
+	for (uint32_t i = 0; i < count; i++) {
+		is_listed &= tasks[i]->follows;
+		if (is_listed || resp_action_is_read(&tasks[i]->action))
+			continue;
+		has_tag |= memchr(tasks[i]->key.at, '{', tasks[i]->key.size) != NULL;
+		tasks[key_count++] = tasks[i];
+		is_listed = true;
+	}
+	if (!has_tag)
+		return false;
+	qsort(tasks, key_count, sizeof(struct resp_task *), compare_tags);
+	for (uint32_t i = 1; i < key_count; i++) {
+		if (compare_tags(&tasks[i - 1], &tasks[i]) == 0)
+			return true;
+	}
+	return false;
+}
+
 /* Links the tasks of each key in their order, so that they run on one working copy. Returns false
  * if there is no memory.
  */
@@ -84,6 +123,8 @@ static bool link_tasks(struct front_host *host, struct resp_batch *batch)
 		else
 			batch->has_several_keys = true;
 	}
+	batch->splits_tag = batch->has_several_keys && !front_route(host)->is_cache &&
+			    writes_tag_twice(sorted, count);
 	front_block_free(host, sorted);
 	return true;
 }
@@ -120,15 +161,25 @@ struct resp_reply resp_batch_check_second_key(const struct front_host *host, boo
 	return resp_nothing();
 }
 
-static struct resp_reply check_keys(struct front_host *host, struct resp_batch *batch)
+/* Decides in which order the batch's keys run. Returns an error if it may not use them. */
+static struct resp_reply plan_keys(struct resp_session *session)
 {
+	struct front_host *host = session->front.host;
+	struct resp_batch *batch = session->batch;
 	bool has_other_key = batch->watched_size > 0 && !add_watch(batch);
+	struct resp_reply error;
 
 	if (!link_tasks(host, batch))
 		return resp_no_memory();
-	return has_other_key || batch->has_several_keys
-		       ? resp_batch_check_second_key(host, batch->is_watching)
-		       : resp_nothing();
+	if (!has_other_key && !batch->has_several_keys)
+		return resp_nothing();
+	error = resp_batch_check_second_key(host, batch->is_watching);
+	if (error.kind != RESP_NOTHING)
+		return error;
+	front_count_add(session->front.counters, RESP_COUNT_TAG_TRANSACTIONS, batch->splits_tag);
+	if (batch->is_transaction)
+		resp_unlock_plan(session);
+	return resp_nothing();
 }
 
 bool resp_batch_create(struct resp_session *session, struct resp_command *commands,
@@ -187,7 +238,7 @@ struct resp_reply resp_batch_split(struct resp_session *session)
 	}
 	batch->is_split = true;
 	if (batch->is_transaction || batch->tasks[0].fold == RESP_FOLD_OK)
-		return check_keys(front->host, batch);
+		return plan_keys(session);
 	return batch->commands->rule->verb == RESP_RENAME ? batch->tasks->reply : resp_nothing();
 }
 
@@ -306,9 +357,11 @@ static bool is_rest_sound(struct resp_batch *batch, const struct resp_task *last
 void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
 			   const struct resp_task *last)
 {
+	while (&batch->tasks[batch->done] <= last && !batch->tasks[batch->done].is_deferred)
+		batch->done++;
 	if ((host->large_size > host->large_size_max / 2 || is_rest_sound(batch, last)) &&
 	    !batch->stays_whole && !takes_verdict(batch))
-		join_until(host, batch, last + 1);
+		join_until(host, batch, &batch->tasks[batch->done]);
 }
 
 void resp_batch_join(struct front_host *host, struct resp_batch *batch)

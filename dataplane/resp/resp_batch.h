@@ -22,14 +22,14 @@ bool resp_batch_create(struct resp_session *session, struct resp_command *comman
 struct resp_reply resp_batch_split(struct resp_session *session);
 
 /* Advances 'begun' to the next task that needs a reply slot, and returns that task. Returns NULL if
- * none is left.
+ * none is left. Deferred tasks are passed over.
  */
 static inline struct resp_task *resp_batch_next_task(struct resp_batch *batch)
 {
 	for (; batch->begun < batch->count; batch->begun++) {
 		struct resp_task *task = &batch->tasks[batch->begun];
 
-		if (task->key.at && !task->follows)
+		if (task->key.at && !task->follows && !task->is_deferred)
 			return task;
 	}
 	return NULL;

@@ -22,6 +22,8 @@
 	  "writes of keys that transactions, scripts and similar commands have changed")           \
 	X(STEP_CONFLICTS, step_conflicts,                                                          \
 	  "times that such commands ran again, because another client had changed the key")        \
+	X(TAG_TRANSACTIONS, tag_transactions,                                                      \
+	  "transactions and MSETs in a store that write several keys of one hash tag, key by key") \
 	X(REDIRECTIONS, redirections, "commands of cluster clients that were answered MOVED")      \
 	X(SCRIPTS, scripts, "runs of scripts")                                                     \
 	X(SCRIPTS_STOPPED, scripts_stopped, "runs of scripts that met a limit")

@@ -12,6 +12,7 @@
 #include "dataplane/resp/resp_scan.h"
 #include "dataplane/resp/resp_share.h"
 #include "dataplane/resp/resp_task.h"
+#include "dataplane/resp/resp_unlock.h"
 #include "dataplane/resp/resp_update.h"
 
 /* ---- adding ---- */
@@ -74,6 +75,11 @@ bool resp_slot_add_next(struct resp_session *session)
 		return true;
 	}
 	task = resp_batch_next_task(batch);
+	if (unlikely(resp_unlock_is_next(batch))) {
+		task = resp_unlock_next(session);
+		if (!task)
+			return false;
+	}
 	if (!task) {
 		resp_session_add(session, RESP_SLOT_BATCH)->is_done = true;
 		session->batch = NULL;
@@ -84,7 +90,10 @@ bool resp_slot_add_next(struct resp_session *session)
 				      is_same_command ? FRONT_SAME_COMMAND : FRONT_MAY_QUEUE);
 	if (asked == FRONT_NOT_NOW)
 		return false;
-	batch->begun++;
+	if (unlikely(task->is_deferred))
+		resp_unlock_note_begun(batch);
+	else
+		batch->begun++;
 	slot = asked == FRONT_ASKED ? (struct resp_slot *)session->front.last
 				    : resp_session_add(session, RESP_SLOT_PART);
 	slot->kind = RESP_SLOT_PART;
@@ -292,6 +301,7 @@ static inline bool send_slot(struct resp_session *session, const struct resp_slo
 		if (slot->tasks)
 			count_hit(&session->front, slot->tasks);
 	} else if (slot->kind == RESP_SLOT_PART) {
+		slot->tasks->is_deferred = false;
 		resp_batch_join_early(session->front.host, batch, slot->tasks);
 		if (!send_tasks(session, slot, output))
 			return false;
@@ -382,10 +392,21 @@ uint64_t resp_slots_size(const struct front_session *front)
 	return size;
 }
 
+/* A transaction whose other writes have begun frees its locks also after its client has left. */
+static void add_unlocks(struct resp_session *session)
+{
+	while (session->batch && resp_unlock_is_next(session->batch) &&
+	       front_slot_has_room(&session->front, false)) {
+		if (!resp_slot_add_next(session))
+			return;
+	}
+}
+
 void resp_slots_leave(struct front_session *front)
 {
 	while (front->first && ((struct resp_slot *)front->first)->is_done)
 		remove_first(front);
+	add_unlocks((struct resp_session *)front);
 	for (struct front_slot *next = front->first; next; next = next->next) {
 		struct resp_slot *slot = (struct resp_slot *)next;
 

@@ -62,10 +62,18 @@ struct resp_task {
 	bool follows;
 	/* This enum resp_fold says how the replies of the following tasks make up this one's. */
 	uint8_t fold;
-	/* In the first task of a command such as MGET, this counts the tasks that follow, one for
-	 * each key.
-	 */
-	uint32_t part_count;
+	/* The task may free a lock: see resp_unlock.h. */
+	bool is_unlock;
+	/* The task is the first on a key that has an unlock, and its reply is not ready yet. */
+	bool is_deferred;
+	union {
+		/* In the first task of a command such as MGET, this counts the tasks that follow,
+		 * one for each key.
+		 */
+		uint32_t part_count;
+		/* In an unlock, this is the index of the first task on its key. */
+		uint32_t first_index;
+	};
 };
 
 /* This is how far a RENAME has come; see resp_rename.h. */
@@ -89,6 +97,16 @@ struct resp_rename {
 	uint64_t copy_version;
 };
 
+/* This is how far a transaction's unlocks have come; see resp_unlock.h. */
+struct resp_unlocks {
+	/* So many unlocks have not begun yet. */
+	uint32_t left;
+	/* The search for the next unlock starts at this task. It is 0 until the first has begun. */
+	uint32_t next_index;
+	/* This is the transaction's last task that may write. */
+	uint32_t last_write_index;
+};
+
 /* The tasks of a transaction, or of a command that is more than one operation, in the order of
  * their replies.
  */
@@ -105,6 +123,8 @@ struct resp_batch {
 	uint8_t database;
 	bool is_transaction;
 	bool has_several_keys;
+	/* In a store, the batch writes several keys of one hash tag, which Redis does atomically. */
+	bool splits_tag;
 	/* The client waits for each reply of its transaction, so errors need resp_exec_error(). */
 	bool is_stepwise;
 	/* The transaction follows a WATCH, so it runs only if its key still has 'watched_version'.
@@ -124,6 +144,7 @@ struct resp_batch {
 	const void *carried;
 	uint64_t watched_version;
 	struct resp_rename rename;
+	struct resp_unlocks unlocks;
 	/* This replaces the whole reply of a transaction on one key, if the watched key has changed
 	 * or could not be reached.
 	 */
@@ -132,8 +153,10 @@ struct resp_batch {
 	 * found no memory.
 	 */
 	uint64_t reply_size;
-	/* So many tasks have been given to reply slots. */
+	/* So many tasks have been given to reply slots, or are deferred. */
 	uint32_t begun;
+	/* The first so many tasks are known to be done. */
+	uint32_t done;
 	/* The replies of so many tasks may be sent. */
 	uint32_t joined;
 	uint32_t sent;

@@ -3,6 +3,7 @@
 #include "controlplane/admin/admin_routes.h"
 #include "controlplane/admin/metrics_page.h"
 #include "controlplane/health/node_watch.h"
+#include "controlplane/membership/node_health.h"
 #include "storage/key.h"
 #include "tests/unit/unit.h"
 
@@ -14,7 +15,7 @@
 /* What the played data plane says. Stands behind the 'dataplane' pointer. */
 struct played {
 	struct worker_status workers[WORKERS];
-	uint64_t counters[6];
+	uint64_t counters[7];
 	uint64_t unsegmented;
 	bool fails_to_wake;
 };
@@ -49,8 +50,9 @@ static const struct counter_row played_rows[] = {
 	{ "frames_received", offsetof(struct played, counters[3]), "frames" },
 	{ "get_misses", offsetof(struct played, counters[4]), "not found" },
 	{ "status_too_few_copies", offsetof(struct played, counters[5]), "refused" },
+	{ "resp_tag_transactions", offsetof(struct played, counters[6]), "not atomic" },
 };
-static const struct counter_table played_table = { played_rows, 6 };
+static const struct counter_table played_table = { played_rows, 7 };
 
 static void read_played(const void *context, uint64_t *values)
 {
@@ -231,11 +233,11 @@ static void rates_are_those_of_the_last_interval(void)
 	f.played.counters[0] = 501; /* after the sample: in the value, not in the rate */
 	node_watch_report(f.watch, &f.report);
 	CU_ASSERT_EQUAL(f.report.counters[0].value, 501);
-	CU_ASSERT_EQUAL(f.report.counter_count, 8);
-	CU_ASSERT_STRING_EQUAL(f.report.counters[6].name, "bus_in");
-	CU_ASSERT_EQUAL(f.report.counters[6].value, 70);
-	CU_ASSERT_STRING_EQUAL(f.report.counters[7].help, "Out.");
-	CU_ASSERT_EQUAL(f.report.counters[7].value, 71);
+	CU_ASSERT_EQUAL(f.report.counter_count, 9);
+	CU_ASSERT_STRING_EQUAL(f.report.counters[7].name, "bus_in");
+	CU_ASSERT_EQUAL(f.report.counters[7].value, 70);
+	CU_ASSERT_STRING_EQUAL(f.report.counters[8].help, "Out.");
+	CU_ASSERT_EQUAL(f.report.counters[8].value, 71);
 	CU_ASSERT_DOUBLE_EQUAL(f.report.counters[0].per_second, 1000, 0.01);
 	CU_ASSERT_DOUBLE_EQUAL(f.report.operations_per_s, 1200, 0.01);
 	CU_ASSERT_DOUBLE_EQUAL(f.report.workers[0].turns_per_s, 2000, 0.01);
@@ -360,7 +362,7 @@ static void the_status_page_holds_every_number(void)
 	CU_ASSERT_STRING_EQUAL(json_string_value(json_object_get(worker, "state")), "ok");
 	json_decref(json);
 	json = admin_counters_json(&f.report);
-	CU_ASSERT_EQUAL(json_array_size(json_object_get(json, "counters")), 8);
+	CU_ASSERT_EQUAL(json_array_size(json_object_get(json, "counters")), 9);
 	json_decref(json);
 	fixture_fini(&f);
 }
@@ -395,6 +397,22 @@ static void the_metrics_page_groups_counters_by_prefix(void)
 	fixture_fini(&f);
 }
 
+static void a_transaction_on_one_tag_is_announced_for_an_hour(void)
+{
+	struct fixture f;
+
+	fixture_init(&f);
+	pass(&f, 1000, true);
+	CU_ASSERT_EQUAL(node_watch_troubles(f.watch), 0);
+	f.played.counters[6]++;
+	pass(&f, 1000, true);
+	pass(&f, 3599000, true);
+	CU_ASSERT_EQUAL(node_watch_troubles(f.watch), NODE_TROUBLE_TAG_TRANSACTIONS);
+	pass(&f, 1000, true);
+	CU_ASSERT_EQUAL(node_watch_troubles(f.watch), 0);
+	fixture_fini(&f);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -408,6 +426,7 @@ int main(void)
 		UNIT_TEST(the_share_of_reads_that_found_something_is_told),
 		UNIT_TEST(the_status_page_holds_every_number),
 		UNIT_TEST(the_metrics_page_groups_counters_by_prefix),
+		UNIT_TEST(a_transaction_on_one_tag_is_announced_for_an_hour),
 		{ NULL, NULL },
 	};
 

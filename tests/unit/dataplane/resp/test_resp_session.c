@@ -555,6 +555,26 @@ static void a_script_never_sees_the_guess_of_another_key(void)
 	end(story);
 }
 
+static void a_store_counts_transactions_that_write_one_tag_twice(void)
+{
+	struct story *story = begin(1, 1);
+	const uint64_t *count = &story->front.counters->values[RESP_COUNT_TAG_TRANSACTIONS];
+
+	check(story, "MSET {t}a 1 {t}b 1\n", "-CROSSSLOT ~");
+	settings_of(story)->allows_several_keys = true;
+	check(story, "MULTI\nINCR {t}a\nINCR {t}a\nGET {t}b\nINCR {u}a\nDEL {}a {}b\nEXEC\n",
+	      "~*5 :1 :2 $-1 :1 :0 ");
+	CU_ASSERT_EQUAL(*count, 0);
+	check(story, "MULTI\nGET a{t}\nINCR a{t}\nINCR b{u}\nDEL c{t}\nEXEC\n",
+	      "~*4 $-1 :1 :1 :0 ");
+	check(story, "MSET t 1 {t}a 1 {t}b 1\n", "+OK ");
+	CU_ASSERT_EQUAL(*count, 2);
+	story->cluster.nodes[0].route->is_cache = true;
+	check(story, "MSET {t}a 1 {t}b 1\n", "+OK ");
+	CU_ASSERT_EQUAL(*count, 2);
+	end(story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -588,6 +608,7 @@ int main(void)
 		UNIT_TEST(by_connection_a_step_holds_up_later_commands),
 		UNIT_TEST(a_write_without_an_answer_is_not_repeated),
 		UNIT_TEST(a_script_never_sees_the_guess_of_another_key),
+		UNIT_TEST(a_store_counts_transactions_that_write_one_tag_twice),
 		{ NULL, NULL },
 	};
 

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Lets a transaction on several keys free its locks only after it has written its other keys.
+ * Otherwise the lock's next holder could read an old value, and overwrite an acknowledged change.
+ *
+ * Nothing tells a lock from other keys. So each task that may leave its key or a field removed
+ * counts as an unlock, wherever it stands in the transaction. All tasks on such a key are deferred
+ * until the other writes are answered. A removed key may also be what a later lock guards, so the
+ * last RESP_UNLOCKS_IN_TURN unlocks run one after the other. Earlier ones run together, so that a
+ * thousand deletes do not take a thousand round trips.
+ *
+ * It runs on the thread that serves the connection.
+ */
+#ifndef DATAPLANE_RESP_RESP_UNLOCK_H
+#define DATAPLANE_RESP_RESP_UNLOCK_H
+
+#include "dataplane/resp/resp_state.h"
+
+#define RESP_UNLOCKS_IN_TURN 4u
+
+/* Finds the unlocks of the session's batch, whose tasks are linked by key, and defers their keys.
+ */
+void resp_unlock_plan(const struct resp_session *session);
+
+/* Returns whether an unlock is the next to get a reply slot, because all other writes have one. */
+static inline bool resp_unlock_is_next(const struct resp_batch *batch)
+{
+	return batch->unlocks.left > 0 && batch->begun > batch->unlocks.last_write_index;
+}
+
+/* Returns the first task on the key of the next unlock, or NULL while that has to wait. */
+struct resp_task *resp_unlock_next(const struct resp_session *session);
+
+/* Notes that the task of resp_unlock_next() has got its reply slot. */
+void resp_unlock_note_begun(struct resp_batch *batch);
+
+#endif
