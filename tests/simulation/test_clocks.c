@@ -299,6 +299,61 @@ SCENE(a_backup_returns_with_an_earlier_clock_and_no_disk, WITH_DISKS, .copies = 
 	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, sim_is_settled));
 }
 
+static uint32_t find_node_without_copy(struct sim *sim, uint32_t partition)
+{
+	const struct node_instance instance = {
+		sim_node_id(1), gossip_self(sim->servers[1].node->gossip)->generation
+	};
+
+	return partition_entry_names(cluster_entry(cluster_at(sim, 0), partition), &instance) ? 2
+											      : 1;
+}
+
+/* A client misses the reply to its increment of key 0. The partition then moves to a node that never
+ * had that answer, and whose clock gains 8 %. The old owner dies, and the client asks the new one.
+ */
+SCENE(a_slewed_clock_counts_no_increment_twice, .copies = 2, .node_count = 3)
+{
+	const uint32_t partition = sim->history.keys[0].partition;
+	struct sim_client *client = &sim->clients[0];
+	uint32_t target;
+
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	let_clients_rest(sim);
+	target = find_node_without_copy(sim, partition);
+	sim->servers[target].node->options.clock.rate_ppm = 80000;
+	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT_FATAL(sim_client_try(client, sim->now_us, SIM_COUNT_UP, 0, 0));
+	CU_ASSERT_FATAL(client->is_sent);
+	client->is_sent = false;
+	client->due_us = client->give_up_us = UINT64_MAX;
+	sim_run_for(sim, 10 * MS, NULL);
+	CU_ASSERT(sim_order(sim, target, partition));
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[target].node, partition));
+	sim_crash_node(sim, 0);
+	client->is_sent = true;
+	client->owners[partition] = target;
+	client->due_us = sim->now_us;
+	sim_plan_client(sim, 0);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(client->counts.unknown, 1);
+}
+
+static void clients_learn_outcomes_while_all_clocks_are_slewed(void)
+{
+	const struct sim_counts counts = run(
+		&(struct sim_options){ .seed = 1,
+				       .copies = 2,
+				       .node_count = 3,
+				       .steps = 40,
+				       .faults = SIM_FAULT_LOSS | SIM_FAULT_CRASH | SIM_FAULT_PAUSE,
+				       .is_every_fault = true,
+				       .has_slews = true });
+
+	CU_ASSERT(counts.queried > 0);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -315,6 +370,8 @@ int main(void)
 		UNIT_TEST(small_steps_do_not_add_up),
 		UNIT_TEST(jumps_of_the_voters_expire_no_member_early),
 		UNIT_TEST(a_jump_of_a_replica_shortens_no_lease),
+		UNIT_TEST(a_slewed_clock_counts_no_increment_twice),
+		UNIT_TEST(clients_learn_outcomes_while_all_clocks_are_slewed),
 		{ 0 },
 	};
 
