@@ -20,7 +20,7 @@ int listener_open(struct evconnlistener **listener, struct event_base *base,
 
 	if (fd < 0)
 		return -errno;
-	setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+	node_socket_keep_alive(fd);
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 	errno = 0;
 	*listener = node_address_bind(fd, address) == 0

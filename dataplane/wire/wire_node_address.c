@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netdb.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -192,6 +193,18 @@ int node_address_socket(const struct node_address *address, int type)
 	if (fd >= 0 && !node_address_is_ipv4(address))
 		setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){ 0 }, sizeof(int));
 	return fd;
+}
+
+/* Clouds forget an idle connection after 240 s or more, and Linux would wait for two hours. */
+void node_socket_keep_alive(int fd)
+{
+	static const int idle_s_max = 200;
+	int idle_s = 0;
+
+	setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){ 1 }, sizeof(int));
+	getsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, &(socklen_t){ sizeof(idle_s) });
+	if (idle_s > idle_s_max)
+		setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s_max, sizeof(idle_s_max));
 }
 
 int node_address_bind(int fd, const struct node_address *address)

@@ -166,6 +166,8 @@ struct node_address node_address_of_socket(const struct sockaddr *name);
  * IPv4, whatever net.ipv6.bindv6only says.
  */
 int node_address_socket(const struct node_address *address, int type);
+/* Makes a TCP connection send keepalives while it is idle. A listener's connections inherit that. */
+void node_socket_keep_alive(int fd);
 /* These call bind() and connect() on a socket from node_address_socket(). */
 int node_address_bind(int fd, const struct node_address *address);
 int node_address_connect(int fd, const struct node_address *address);
