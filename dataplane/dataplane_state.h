@@ -65,6 +65,7 @@ struct dataplane {
 	uint8_t access[PARTITION_COUNT_MAX]; /* enum partition_access, of partitions on the move */
 	uint32_t drops[PARTITION_COUNT_MAX]; /* see dataplane_drops() */
 	uint32_t slabs_free;                 /* as the housekeeper last saw them */
+	uint64_t eviction_rounds; /* when the housekeeper last woke the workers for memory */
 	struct reader_registry *readers;
 	struct worker workers[WORKER_COUNT_MAX];
 };

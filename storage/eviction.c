@@ -113,6 +113,7 @@ static uint32_t move_hand(struct eviction_clock *clock, uint64_t now_ms, uint32_
 		struct item *item = choice->items[i];
 		enum eviction_rank rank;
 
+		choice->passed_bytes += item_payload_size(item);
 		if (item_flags(item) & ITEM_PART)
 			continue; /* it goes with its manifest */
 		rank = rank_of(item, place, now_ms);
@@ -234,6 +235,7 @@ uint32_t eviction_sweep(struct eviction_clock *clock, uint64_t now_ms, uint32_t 
 
 	choice->partition = NULL;
 	choice->count = 0;
+	choice->passed_bytes = 0;
 	if (clock->hand.partition_count == 0)
 		return work_max;
 	while (work < work_max && choice->count == 0 && is_pickers_turn(clock))

@@ -76,6 +76,8 @@ void eviction_tick(struct eviction_clock *clock, uint64_t held, uint64_t now_ms)
 struct eviction_choice {
 	struct partition *partition;
 	uint32_t count;
+	/* On its way the hand has passed keys and values of so many bytes. */
+	uint32_t passed_bytes;
 	struct item *items[SLOT_WALK_ITEMS];
 };
 

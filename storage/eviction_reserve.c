@@ -24,6 +24,13 @@
 
 /* A shard that holds so much more than its share keeps as much free for the others. */
 #define GIVE_SHARE 64u
+/* A shard is poor if it lacks this part of its share. */
+#define POOR_SHARE 8u
+
+/* A cache frees so many bytes of slabs at a time, also without writes, while the items owe memory
+ * to replication streams or an index.
+ */
+#define DEBT_STEP_BYTES (4 * (uint64_t)ITEM_SLAB_SIZE)
 
 /* Every so often the reserve shrinks by a share. */
 #define SHRINK_PERIOD_MS 1000u
@@ -99,6 +106,9 @@ uint64_t eviction_deficit(struct eviction_reserve *reserve, const struct evictio
 	uint64_t wanted;
 
 	shrink(reserve, now_ms);
+	/* With free blocks of its own, a poor shard would never take the slabs that others free for it. */
+	if (memory->node_free > 0 && memory->held < memory->share - memory->share / POOR_SHARE)
+		return 0;
 	if (is_scattered(reserve, memory) && usable >= reserve->block_bytes + slabs) {
 		uint64_t blocks = MIN(usable - slabs, memory->held_free + blocks_min(memory));
 
@@ -109,6 +119,16 @@ uint64_t eviction_deficit(struct eviction_reserve *reserve, const struct evictio
 		MAX(MIN(reserve->block_bytes, blocks_max(memory)), blocks_min(memory));
 	wanted = MIN(reserve->block_bytes + slabs, blocks_max(memory));
 	return usable < wanted ? wanted - usable : 0;
+}
+
+/* A debt takes every slab that becomes free, so the reserve grows far beyond what writes need. */
+void eviction_note_debt(struct eviction_reserve *reserve, bool is_in_debt)
+{
+	if (is_in_debt)
+		reserve->slab_bytes = MAX(reserve->slab_bytes, DEBT_STEP_BYTES);
+	else if (reserve->was_in_debt)
+		reserve->slab_bytes = reserve->block_bytes = 0;
+	reserve->was_in_debt = is_in_debt;
 }
 
 static void want_blocks(struct eviction_reserve *reserve, const struct eviction_memory *memory)

@@ -25,6 +25,7 @@ struct eviction_reserve {
 	uint64_t grown_at_period; /* grace periods there had been when the blocks last grew */
 	uint64_t grown_at_slabs;  /* slabs that had been taken when the slabs last grew */
 	uint64_t shrunk_at_ms;
+	bool was_in_debt;
 };
 
 /* Memory of a shard, in bytes. */
@@ -47,6 +48,9 @@ uint64_t eviction_deficit(struct eviction_reserve *reserve, const struct evictio
 /* How many slabs of the node should be free. */
 uint32_t eviction_slabs_wanted(const struct eviction_reserve *reserve,
 			       const struct eviction_memory *memory);
+
+/* Tells whether the items owe memory to others. Called before eviction_deficit(). */
+void eviction_note_debt(struct eviction_reserve *reserve, bool is_in_debt);
 
 /* A request found no memory. Returns whether to evict at once. */
 bool eviction_note_shortage(struct eviction_reserve *reserve, const struct eviction_memory *memory,

@@ -40,6 +40,8 @@ static uint32_t step(struct expiry *expiry, uint64_t now_ms, uint32_t slot_max, 
 	uint32_t passed;
 
 	if (slot_walk_is_between_rounds(&expiry->walk)) {
+		expiry->round_began_ms = now_ms;
+		expiry->round_slots = 0;
 		expiry->round_added = expiry->added;
 		expiry->round_clear_ms = UINT64_MAX;
 		expiry->paused_until_ms = 0;
@@ -58,7 +60,8 @@ uint32_t expiry_sweep(struct expiry *expiry, uint64_t now_ms, uint64_t slot_coun
 	uint64_t due;
 	uint32_t passed = 0;
 
-	accrue(expiry, now_ms, slot_count);
+	expiry->round_slots = MAX(expiry->round_slots, slot_count);
+	accrue(expiry, now_ms, expiry->round_slots);
 	due = expiry->slots_due / EXPIRY_ROUND_MS;
 	if (slot_max > due)
 		slot_max = (uint32_t)due;
@@ -73,5 +76,5 @@ uint32_t expiry_sweep(struct expiry *expiry, uint64_t now_ms, uint64_t slot_coun
 
 void expiry_hurry(struct expiry *expiry, uint64_t slot_count)
 {
-	expiry->slots_due = slot_count * EXPIRY_ROUND_MS;
+	expiry->slots_due = MAX(slot_count, expiry->round_slots) * EXPIRY_ROUND_MS;
 }

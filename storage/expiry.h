@@ -25,6 +25,9 @@ struct expiry {
 	uint64_t slots_due;      /* to be passed now, times EXPIRY_ROUND_MS */
 	uint64_t added;          /* items with an expiry, ever; the shard counts these two */
 	uint64_t removed;
+	uint64_t round_began_ms;
+	/* The most slots that the shard has had in this round. Those that it frees do not slow it. */
+	uint64_t round_slots;
 	uint64_t round_added;     /* 'added' when the last round began */
 	uint64_t round_clear_ms;  /* nothing that this round has passed expires earlier */
 	uint64_t paused_until_ms; /* the same, once it has passed all; else 0 */
@@ -52,6 +55,13 @@ uint32_t expiry_sweep(struct expiry *expiry, uint64_t now_ms, uint64_t slot_coun
 static inline bool expiry_is_behind(const struct expiry *expiry)
 {
 	return expiry->slots_due >= EXPIRY_ROUND_MS;
+}
+
+/* Whether it is behind, and this round has taken longer than it should. */
+static inline bool expiry_is_late(const struct expiry *expiry)
+{
+	return expiry_has_items(expiry) && expiry_is_behind(expiry) &&
+	       expiry->swept_until_ms > expiry->round_began_ms + EXPIRY_ROUND_MS;
 }
 
 /* Memory is short: makes one whole round due at once. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Lookups, writes, and growth by a second table. */
+/* Lookups, writes, and growing or shrinking by a second table. */
 #include "storage/index.h"
 
 #include <assert.h>
@@ -12,6 +12,7 @@
 #include <urcu-qsbr.h>
 
 #include "storage/counter.h"
+#include "storage/index_shrink.h"
 #include "storage/index_table.h"
 #include "storage/room.h"
 #include "storage/slot_space.h"
@@ -30,6 +31,14 @@
 
 /* Housekeeping calls between two attempts to build a table that failed: doubles up to this. */
 #define BUILD_PAUSE_MAX 1024u
+
+/* The owner asks again for a smaller table after so long, and less often while it sleeps. */
+#define SHRINK_RETRY_MS 8u
+#define SHRINK_SLEEP_MS 250u
+/* A store leaves this part of the items' memory free for writes while its index shrinks. */
+#define SHRINK_SPARE_SHARE 16u
+/* A cache stops evicting for a table when so many housekeeping calls have brought no slab. It then leaves out as many attempts. */
+#define VAIN_CALLS_MAX 4096u
 
 /* An announced size leaves out the expiry, which can put a small item into the next class of blocks. */
 #define UNANNOUNCED_ITEM_BYTES 8u
@@ -54,6 +63,7 @@ struct generation {
 	struct index_view alone;
 	bool is_settled;     /* no reader uses an older view any more (owner) */
 	bool is_unpublished; /* no reader uses its views any more (owner) */
+	bool is_evicted_for; /* a cache has evicted items to build it, so it is used at once */
 	struct generation *next_unused;
 	uint64_t borrowed_bytes;
 };
@@ -77,10 +87,13 @@ struct index {
 	struct index_tables tables;
 	/* By partition: during a growth, the owner last found one of its keys in the current table. */
 	bool was_in_current[PARTITION_COUNT_MAX];
+	struct index_shrink shrink;
+	uint64_t shrink_retry_ms;
 
 	/* Between the owner and the housekeeper. */
 	_Alignas(64) uint32_t wanted; /* entries; set by the owner, cleared when built */
 	bool is_urgent;               /* set by the owner: it may exceed the node's limit */
+	uint64_t margin_wanted;       /* set with a smaller 'wanted': see margin_to_destroy() */
 	struct generation *built;     /* set by the housekeeper, taken by the owner */
 	struct generation *unused;    /* a stack: pushed by the owner, emptied by the housekeeper */
 
@@ -91,6 +104,11 @@ struct index {
 	uint32_t build_skip;
 	uint32_t tables_made;
 	uint32_t table_count; /* that exist now */
+	uint64_t margin_borrowed; /* until the larger table is destroyed */
+	uint64_t returning_bytes; /* the items get so many back then, or more */
+	uint32_t vain_calls;      /* that have waited for eviction since 'slabs_seen' changed */
+	uint32_t slabs_seen;
+	bool has_shrunk; /* the last table that it began was a smaller one */
 	bool is_held_back;
 	bool is_hurried;         /* naturally atomic */
 	uint64_t resident_bytes; /* naturally atomic */
@@ -103,6 +121,15 @@ static void repay(const struct index *index, uint64_t bytes)
 {
 	if (index->memory)
 		item_memory_repay(index->memory, bytes);
+}
+
+static void repay_margin(struct index *index)
+{
+	if (index->margin_borrowed == 0)
+		return;
+	repay(index, index->margin_borrowed);
+	item_memory_note_returning(index->memory, -(int64_t)index->returning_bytes);
+	index->margin_borrowed = 0;
 }
 
 /* What a built table keeps of its loan. A cache that skips a size has a small table to destroy, and needs no margin for that. */
@@ -219,6 +246,10 @@ int index_create(struct index **result, const struct index_options *options)
 	index->pool = options->pool;
 	index->budget = options->budget;
 	index->owner_evicts = options->owner_evicts;
+	index->shrink =
+		(struct index_shrink){ index_plan_capacity(options->capacity_min), options->budget,
+				       options->owner_evicts, .announced = options->entries_planned,
+				       .is_loading = options->entries_planned > 0 };
 	snprintf(index->name, sizeof(index->name), "%s", options->name);
 	index->current =
 		generation_create_built(index, index_plan_capacity(options->capacity_initial));
@@ -254,6 +285,7 @@ void index_destroy(struct index *index)
 	generation_destroy(index, index->built);
 	generation_destroy(index, index->previous);
 	generation_destroy(index, index->current);
+	repay_margin(index);
 	free(index);
 }
 
@@ -299,6 +331,8 @@ find_otherwise(const struct index *index, const struct key_ref *key, struct item
 {
 	struct item *item = confirm(index, key, key->digest.low, candidate);
 
+	/* An entry that moves to its high half is counted before it leaves the previous table. */
+	__atomic_thread_fence(__ATOMIC_ACQUIRE);
 	if (item || !may_be_alternate(index, key->digest))
 		return item;
 	return confirm(index, key, key->digest.high,
@@ -595,6 +629,8 @@ static uint64_t mean_item_size(const struct index *index)
 {
 	struct item_pool_stats pool;
 
+	if (!index->pool)
+		return 0;
 	item_pool_stats(index->pool, &pool);
 	return pool.bytes_allocated / RTE_MAX(pool.items, 1u);
 }
@@ -619,15 +655,8 @@ static void request_table(struct index *index)
 		ask_for(index, next_capacity(index, capacity));
 }
 
-/* Makes the table that was built the current one. False when there is none, or the last growth
- * still runs.
- */
-static bool start_growth(struct index *index)
+static void publish_built(struct index *index, struct generation *built)
 {
-	struct generation *built = __atomic_load_n(&index->built, __ATOMIC_ACQUIRE);
-
-	if (!built || index->previous)
-		return false;
 	__atomic_store_n(&index->built, NULL, __ATOMIC_RELAXED);
 	index->previous = index->current;
 	index->current = built;
@@ -640,6 +669,19 @@ static bool start_growth(struct index *index)
 	__atomic_store_n(&index->stats.is_plain, !built->table->buckets.first, __ATOMIC_RELAXED);
 	rcu_assign_pointer(index->view, &built->growing);
 	reclaim_retire(index->reclaim, built, ARGUMENT_VIEW);
+}
+
+/* Makes the larger table that was built the current one. False when there is none, or the last
+ * growth still runs.
+ */
+static bool start_growth(struct index *index)
+{
+	struct generation *built = __atomic_load_n(&index->built, __ATOMIC_ACQUIRE);
+
+	if (!built || index->previous || built->table->entry_max < index_capacity(index))
+		return false;
+	index->shrink.grown_item_size = mean_item_size(index);
+	publish_built(index, built);
 	return true;
 }
 
@@ -650,7 +692,7 @@ static void finish_growth(struct index *index)
 	rcu_assign_pointer(index->view, &index->current->alone);
 	index->previous = NULL;
 	__atomic_store_n(&index->stats.is_growing, false, __ATOMIC_RELAXED);
-	counter_add(&index->stats.grown, 1);
+	counter_add(&index->stats.grown, previous->table->entry_max < index_capacity(index));
 	reclaim_retire(index->reclaim, previous, ARGUMENT_GENERATION);
 }
 
@@ -727,18 +769,34 @@ static bool add(struct index *index, uint64_t half, struct item *item, uint32_t 
 	return position >= 0;
 }
 
+/* 'count' is 1, or -1 when the key goes. */
+static void count_alternate(struct index *index, struct key_digest digest, uint64_t count)
+{
+	counter_add(&index->alternates, count);
+	counter_add(&index->alternate_groups[digest.high % ALTERNATE_GROUPS], count);
+}
+
 /* Readers ask previous first: until the removal they find the entry there, after it in current. Likewise the old locator is valid until
  * the new one is published.
+ *
+ * A smaller table tells fewer digests apart. If it takes 'half' for that of another key, the entry
+ * moves to the high half of its digest. If that is taken too, it stays until one of the keys goes.
  */
-static void move_entry(struct index *index, uint64_t digest, struct item *item,
-		       const struct index_mover *mover)
+static void move_entry(struct index *index, struct key_digest digest, uint64_t half,
+		       struct item *item, const struct index_mover *mover)
 {
+	const struct index_table *table = index->current->table;
+	const bool collides = table->entry_max < index->previous->table->entry_max &&
+			      index_table_position(table, half) >= 0;
 	uint32_t locator;
 
-	if (!add(index, digest, item, &locator))
+	if ((collides && has_entry(index, digest.high)) ||
+	    !add(index, collides ? digest.high : half, item, &locator))
 		return;
+	if (collides)
+		count_alternate(index, digest, 1);
 	mover->moved(mover->context, item, locator);
-	index_table_remove(index->previous->table, digest);
+	index_table_remove(index->previous->table, half);
 	counter_add(&index->stats.moved, 1);
 }
 
@@ -757,10 +815,10 @@ void index_move(struct index *index, const struct key_digest *digests, struct it
 		index_table_find_bulk(previous, low, count, found);
 	for (uint32_t i = 0; i < count; i++) {
 		if (found[i] == items[i])
-			move_entry(index, digests[i].low, items[i], mover);
+			move_entry(index, digests[i], digests[i].low, items[i], mover);
 		else if (may_be_alternate(index, digests[i]) &&
 			 index_table_find(previous, digests[i].high) == items[i])
-			move_entry(index, digests[i].high, items[i], mover);
+			move_entry(index, digests[i], digests[i].high, items[i], mover);
 	}
 	if (previous->entry_count == 0)
 		finish_growth(index);
@@ -780,7 +838,7 @@ static bool leaves_room(const struct index *index)
 	       !index_is_cramped(index) || index->may_overdraw;
 }
 
-/* A smaller table that is on its way is used first. The expected one is asked for once, whatever comes of that. */
+/* A table that is on its way is used first, even if it is too small. The expected one is asked for once, whatever comes of that. */
 static __rte_noinline void grow_to_expected(struct index *index)
 {
 	start_growth(index);
@@ -815,7 +873,8 @@ void index_expect(struct index *index, uint64_t count, uint64_t item_size)
 	if (is_limited && index->owner_evicts)
 		item_size = RTE_MAX(item_size + UNANNOUNCED_ITEM_BYTES, mean_item_size(index));
 	capacity = RTE_MIN(capacity, index_plan_last(index->budget, item_size));
-	/* An announcement may be wrong, and a table never shrinks. */
+	index_shrink_announce(&index->shrink, arriving + index_entries(index));
+	/* An announcement may be wrong, and a full store has no memory to shrink its table. */
 	while (capacity > INDEX_TABLE_ENTRY_MIN &&
 	       index_bytes_max(capacity) > index->budget.item_bytes / 2)
 		capacity /= 2;
@@ -889,13 +948,6 @@ static inline enum status insert_half(struct index *index, uint64_t digest, stru
 		return refuse_insert(index);
 	counter_add(&index->stats.entries, 1);
 	return STATUS_OK;
-}
-
-/* 'count' is 1, or -1 when the key goes. */
-static void count_alternate(struct index *index, struct key_digest digest, uint64_t count)
-{
-	counter_add(&index->alternates, count);
-	counter_add(&index->alternate_groups[digest.high % ALTERNATE_GROUPS], count);
 }
 
 enum status index_insert(struct index *index, const struct key_ref *key, int32_t position,
@@ -1007,6 +1059,114 @@ void index_reclaimed(struct index *index, void *object, uint32_t argument)
 		push_unused(index, generation);
 }
 
+/* --- Shrinking --- */
+
+/* A table takes more than its loan while it is destroyed, and the slots are still there. In a
+ * growth the unused part of the next table covers that.
+ */
+static uint64_t margin_to_destroy(const struct index *index, uint64_t slot_bytes)
+{
+	const uint32_t capacity = index->current->table->entry_max;
+
+	return index_table_bytes_to_build(capacity) - index->current->borrowed_bytes +
+	       RTE_MIN(slot_bytes, capacity * SLOT_BYTES);
+}
+
+static uint64_t free_bytes(const struct index *index)
+{
+	return (uint64_t)item_memory_slabs_free(index->memory) * ITEM_SLAB_SIZE;
+}
+
+/* A store has to shrink its table while it still has the memory for a second one. */
+static bool is_memory_short(const struct index *index)
+{
+	const uint64_t all = (uint64_t)item_memory_slab_count(index->memory) * ITEM_SLAB_SIZE;
+
+	return item_memory_spare_bytes(index->memory) == 0 &&
+	       free_bytes(index) < index->current->borrowed_bytes + all / 3;
+}
+
+/* An index that has wanted to shrink for long asks less often. */
+static uint64_t shrink_pause_ms(const struct index *index, uint64_t now_ms)
+{
+	const uint64_t waited_ms = now_ms + INDEX_SHRINK_PATIENCE_MS - index->shrink.due_ms;
+
+	return SHRINK_RETRY_MS + RTE_MIN(waited_ms / 256, INDEX_SHRINK_PATIENCE_MS);
+}
+
+/* The entries may have changed while the table was built. */
+static void review_built(struct index *index, struct generation *built, uint64_t entries)
+{
+	const uint32_t capacity = index->current->table->entry_max;
+	const bool is_smaller = built->table->entry_max < capacity;
+
+	entries = RTE_MAX(entries, index->shrink.announced);
+	if (is_smaller && entries < built->table->entry_max / 8 * 7) {
+		index->entries_planned = 0;
+		publish_built(index, built);
+	} else if (!is_smaller && built->is_evicted_for) {
+		start_growth(index);
+	} else if (is_smaller || entries < taken_at_request(index, capacity) / 8 * 7) {
+		__atomic_store_n(&index->built, NULL, __ATOMIC_RELAXED);
+		push_unused(index, built);
+	}
+}
+
+/* The pool also counts the items of shelves and uploads, which may get entries at any time. */
+void index_review(struct index *index, uint64_t now_ms, uint64_t slot_bytes)
+{
+	struct generation *built = __atomic_load_n(&index->built, __ATOMIC_ACQUIRE);
+	struct index_shrink_facts facts;
+	struct item_pool_stats pool;
+	uint32_t capacity;
+
+	item_pool_stats(index->pool, &pool);
+	facts = (struct index_shrink_facts){
+		.capacity = index->current->table->entry_max,
+		.entries = pool.items,
+		.item_size = mean_item_size(index),
+		.free_bytes = free_bytes(index),
+		.is_short = is_memory_short(index),
+	};
+	capacity = index_shrink_step(&index->shrink, now_ms, &facts);
+	if (index->previous)
+		return;
+	if (built) {
+		review_built(index, built, pool.items);
+	} else if (capacity < facts.capacity && !has_asked(index) && index->expected == 0 &&
+		   now_ms >= index->shrink_retry_ms) {
+		index->shrink_retry_ms = now_ms + shrink_pause_ms(index, now_ms);
+		index->margin_wanted = margin_to_destroy(index, slot_bytes);
+		ask_for(index, capacity);
+	}
+}
+
+uint64_t index_review_due_ms(const struct index *index, uint64_t now_ms)
+{
+	const struct index_shrink *shrink = &index->shrink;
+
+	if (shrink->due_ms != 0)
+		return now_ms + SHRINK_SLEEP_MS + shrink_pause_ms(index, now_ms);
+	return shrink->announced != 0 ? now_ms + INDEX_SHRINK_AWAIT_MS : UINT64_MAX;
+}
+
+bool index_wants_smaller(const struct index *index)
+{
+	const uint32_t wanted = __atomic_load_n(&index->wanted, __ATOMIC_RELAXED);
+
+	return wanted != 0 && wanted < index_capacity(index);
+}
+
+bool index_is_shrinking(const struct index *index)
+{
+	return index->margin_borrowed != 0;
+}
+
+bool index_has_previous(const struct index *index)
+{
+	return index->previous != NULL;
+}
+
 /* --- Housekeeping --- */
 
 static void set_pause(struct index *index, uint32_t pause)
@@ -1063,10 +1223,103 @@ static bool forget_if_needless(struct index *index)
 	return true;
 }
 
+/* A full cache gets the memory for a table as a debt, which the shards pay by eviction. Slabs in
+ * reserved huge pages cannot be set aside. Returns whether it has borrowed.
+ */
+static bool borrow_by_eviction(struct index *index, uint64_t bytes)
+{
+	struct item_memory_stats memory;
+
+	if (!index->owner_evicts || item_memory_is_in_debt(index->memory))
+		return false;
+	if (index->vain_calls >= VAIN_CALLS_MAX && ++index->vain_calls < 2 * VAIN_CALLS_MAX)
+		return false;
+	index->vain_calls = 0;
+	item_memory_stats(index->memory, &memory);
+	if (memory.huge_pages || bytes / ITEM_SLAB_SIZE > memory.slab_count / 3 * 2)
+		return false;
+	item_memory_borrow_anyway(index->memory, bytes);
+	return true;
+}
+
+/* Returns 0 when the table may be built, -EBUSY until then, and -ENOMEM if eviction is stuck. */
+static int await_eviction(struct index *index)
+{
+	if (!index->unfinished->is_evicted_for || !item_memory_is_in_debt(index->memory))
+		return 0;
+	if (item_memory_slab_count(index->memory) < index->slabs_seen)
+		index->vain_calls = 0;
+	index->slabs_seen = item_memory_slab_count(index->memory);
+	return ++index->vain_calls < VAIN_CALLS_MAX ? -EBUSY : -ENOMEM;
+}
+
+static void begin_table(struct index *index, uint32_t capacity, bool is_evicted_for)
+{
+	index->has_shrunk = capacity < index_capacity(index);
+	index->unfinished = generation_create(index, capacity);
+	if (index->unfinished)
+		index->unfinished->is_evicted_for = is_evicted_for;
+}
+
+/* Borrows for a smaller table and begins it, or returns false. */
+static bool begin_smaller(struct index *index, uint32_t capacity)
+{
+	const uint64_t bytes = index_table_bytes_to_build(capacity) + index->margin_wanted;
+	const uint64_t beyond = bytes - RTE_MIN(bytes, item_memory_spare_bytes(index->memory));
+	const bool has_room = beyond == 0 || item_memory_slabs_free(index->memory) >
+						     beyond / ITEM_SLAB_SIZE +
+							     item_memory_slab_count(index->memory) /
+								     SHRINK_SPARE_SHARE;
+	const bool is_lent = has_room && item_memory_borrow(index->memory, bytes);
+
+	if (!is_lent && !borrow_by_eviction(index, bytes))
+		return false;
+	index->margin_borrowed = index->margin_wanted;
+	index->returning_bytes = is_lent ? beyond : 0;
+	item_memory_note_returning(index->memory, (int64_t)index->returning_bytes);
+	begin_table(index, capacity, !is_lent);
+	return true;
+}
+
+/* A worker of a cache can have more than its share, if the others need less. */
+static struct index_budget reachable_budget(const struct index *index)
+{
+	const uint64_t bytes = index_entries(index) * mean_item_size(index) + free_bytes(index);
+
+	return (struct index_budget){
+		RTE_MAX(index->budget.item_bytes, bytes),
+		RTE_MAX(index->budget.shared_bytes,
+			bytes + index_bytes_max((uint32_t)index_capacity(index))),
+	};
+}
+
+/* Borrows for a larger table and begins it, or returns false. */
+static bool begin_larger(struct index *index, uint32_t wanted)
+{
+	const uint32_t present = (uint32_t)index_capacity(index), twice = present * 2 + 1;
+	const bool is_limited_cache = index->owner_evicts && index->budget.shared_bytes != 0;
+	uint32_t capacity;
+
+	/* The memory that a cache has gained by shrinking is free at first, but is meant for items. */
+	if (is_limited_cache && index->has_shrunk && !index_is_urgent(index) &&
+	    index_plan_last(reachable_budget(index), mean_item_size(index)) <= present)
+		return false;
+	/* After a failure the items have taken the memory that a larger step was planned with. */
+	capacity = borrow_up_to(index, index->last_pause == 0 ? wanted : 0);
+	if (capacity == 0 && (!is_limited_cache || index_entries(index) < present / 32 * 27 ||
+			      !index_plan_is_worth_evicting(reachable_budget(index),
+							    mean_item_size(index), present) ||
+			      !borrow_by_eviction(index, index_table_bytes_to_build(twice))))
+		return false;
+	begin_table(index, capacity ?: twice, capacity == 0);
+	return true;
+}
+
 /* One step towards the table that the owner wants. */
 static bool build_wanted(struct index *index)
 {
 	uint32_t wanted = __atomic_load_n(&index->wanted, __ATOMIC_ACQUIRE);
+	const bool is_smaller = wanted < index_capacity(index);
 	int error;
 
 	if (wanted == 0)
@@ -1078,26 +1331,28 @@ static bool build_wanted(struct index *index)
 	/* The memory for another attempt may be free only because the items that needed the table have left. */
 	if (!index->unfinished && forget_if_needless(index))
 		return false;
+	/* A wish for a smaller table does not wait, because it would stand in the way of a growth. */
+	if (!index->unfinished && is_smaller &&
+	    (index->is_held_back || index->table_count > 1 || !begin_smaller(index, wanted))) {
+		set_pause(index, 0);
+		__atomic_store_n(&index->wanted, 0, __ATOMIC_RELEASE);
+		return false;
+	}
 	if (!index->unfinished && index->is_held_back) {
 		/* A failure counts until the next attempt is due, because its cause may be gone by then. */
 		__atomic_store_n(&index->build_pause, 0, __ATOMIC_RELAXED);
 		return false;
 	}
-	if (!index->unfinished) {
-		/* After a failure the items have taken the memory that a larger step was planned with. */
-		uint32_t capacity = borrow_up_to(index, index->last_pause == 0 ? wanted : 0);
-
-		if (capacity == 0) {
-			/* a failure, but it has cost nothing, and the next call may ask again */
-			set_pause(index, 1);
-			forget_if_needless(index);
-			return false;
-		}
-		index->unfinished = generation_create(index, capacity);
+	if (!index->unfinished && !is_smaller && !begin_larger(index, wanted)) {
+		/* a failure, but it has cost nothing, and the next call may ask again */
+		set_pause(index, 1);
+		forget_if_needless(index);
+		return false;
 	}
-	error = index->unfinished ? build_table(index, index->unfinished) : -ENOMEM;
-	if (error == -EAGAIN)
-		return true;
+	error = index->unfinished ? await_eviction(index) ?: build_table(index, index->unfinished)
+				  : -ENOMEM;
+	if (error == -EAGAIN || error == -EBUSY)
+		return error == -EAGAIN;
 	if (error != 0) {
 		pause_building(index);
 		forget_if_needless(index);
@@ -1117,6 +1372,8 @@ bool index_housekeeping(struct index *index)
 	bool prefaulted;
 
 	destroy_unused(index, unused);
+	if (index->table_count == 1)
+		repay_margin(index);
 	/* No table that a view names is destroyed but here. */
 	prefaulted = prefault_table(index, rcu_dereference(index->view)->current);
 	return build_wanted(index) || destroyed || prefaulted;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The index of one shard: key -> item, in a table that a larger one replaces while both serve. */
+/* The index of one shard: key -> item, in a table that a larger or smaller one replaces while both serve. */
 #ifndef STORAGE_INDEX_H
 #define STORAGE_INDEX_H
 
@@ -27,6 +27,8 @@
  *      owner        publishes {none, current} when previous is empty, and retires previous
  *      housekeeper  destroys it after the grace period
  *
+ * The index shrinks by the same steps, when index_review() has asked for a smaller table.
+ *
  * A key is stored under the low half of its digest, or under the high half when the tables take the low
  * half for that of another key. Found items are compared with the whole key, always.
  *
@@ -39,13 +41,14 @@ struct index;
 struct index_options {
 	const char *name;          /* at most 12 characters, unique in the process */
 	uint32_t capacity_initial; /* entries; rounded up to what a table can have */
+	uint32_t capacity_min;     /* it does not shrink below this */
 	uint32_t entries_planned;  /* no larger table is asked for until there are more */
 	bool owner_evicts;         /* the owner is a cache: it removes entries whenever index_is_cramped(), so a full table asks for a retry */
 	struct reclaim *reclaim;   /* the owner's; its free function calls index_reclaimed() */
 	struct item_memory
 		*memory; /* lends index_bytes_max() for each table; NULL = nobody has to */
 	struct index_budget budget;
-	const struct item_pool *pool; /* has the items of an owner that evicts */
+	const struct item_pool *pool; /* has its items; NULL if it neither evicts nor is reviewed */
 };
 
 struct index_stats {
@@ -143,6 +146,21 @@ void index_reclaimed(struct index *index, void *object, uint32_t argument);
  * now and then, growth does not wait for the next one.
  */
 void index_grow_when_due(struct index *index);
+
+/* Asks for a smaller table when index_shrink.h says so, and publishes it when it is built (owner).
+ * The caller holds no position of a lookup, because that could lie outside the smaller table. Its
+ * slots take 'slot_bytes'.
+ */
+void index_review(struct index *index, uint64_t now_ms, uint64_t slot_bytes);
+/* When an owner without other work has to call that again, or UINT64_MAX. */
+uint64_t index_review_due_ms(const struct index *index, uint64_t now_ms);
+
+/* Whether the housekeeper has yet to build a smaller table (owner). */
+bool index_wants_smaller(const struct index *index);
+/* Whether a smaller table is begun, and the larger one not yet destroyed (housekeeper). */
+bool index_is_shrinking(const struct index *index);
+/* Whether two tables are published (owner). */
+bool index_has_previous(const struct index *index);
 
 /* Whether entries should go before more come (owner). That is so when the table is nearly full and a larger one could not be built.
  * With 'owner_evicts', it is also so when the largest possible table is nearly full.

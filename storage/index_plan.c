@@ -11,6 +11,8 @@
  * items that come while a table waits for its turn.
  */
 #define MARGIN_SHARE 8u
+/* A cache evicts for a larger table only if it then holds more items by this part. */
+#define GAIN_SHARE 8u
 
 uint32_t index_plan_capacity(uint64_t entries)
 {
@@ -61,4 +63,11 @@ uint32_t index_plan_next(struct index_budget budget, uint64_t item_size, uint32_
 	    needed_then <= budget.shared_bytes - budget.shared_bytes / MARGIN_SHARE)
 		return twice;
 	return MAX(last, twice);
+}
+
+bool index_plan_is_worth_evicting(struct index_budget budget, uint64_t item_size, uint32_t capacity)
+{
+	const uint64_t held = items_held(budget, item_size, capacity);
+
+	return items_held(budget, item_size, capacity * 2 + 1) > held + held / GAIN_SHARE;
 }

@@ -4,6 +4,7 @@
 #define STORAGE_INDEX_PLAN_H
 
 #include <rte_config.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 /* One worker's share of the node's memory. Keys spread evenly, so all workers need their shares at about the same time. */
@@ -22,6 +23,12 @@ uint32_t index_plan_last(struct index_budget budget, uint64_t item_size);
  * take the memory that is needed to build it.
  */
 uint32_t index_plan_next(struct index_budget budget, uint64_t item_size, uint32_t capacity);
+
+/* Whether a cache would hold so many more items with the next larger table that it should evict
+ * some to build it.
+ */
+bool index_plan_is_worth_evicting(struct index_budget budget, uint64_t item_size,
+				  uint32_t capacity);
 
 /* The most that a table for 'capacity' entries takes, with a slot for each. That also covers the moment when the one before it, which
  * has borrowed half as much, is destroyed: DPDK then writes to all that it has reserved.

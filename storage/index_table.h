@@ -124,7 +124,7 @@ void index_table_free_position(struct index_table *table, int32_t position);
 /* --- Locators --- */
 
 /* A locator names an entry by its position and its table. It stays the same while the key's item is replaced, so a partition's slots
- * hold locators, and most writes do not touch a slot. It changes when the entry moves to a larger table.
+ * hold locators, and most writes do not touch a slot. It changes when the entry moves to another table.
  *
  * A table is named by its generation, modulo INDEX_GENERATIONS. A growth cannot end before a grace period has passed since its start. So a
  * reader that has found a locator finds the same table under that name until its next quiescent state.

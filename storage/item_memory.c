@@ -8,6 +8,7 @@
 #include <sys/mman.h>
 #include <sys/param.h>
 
+#include "storage/eviction_pace.h"
 #include "storage/mapping.h"
 #include "storage/resident_range.h"
 
@@ -40,12 +41,15 @@ struct item_memory {
 	uint64_t overdraft_top;     /* a stack like 'free_top', of its slabs that are not resident */
 	uint64_t returned_top;      /* and one of those that are */
 
+	_Alignas(64) struct eviction_node_pace pace;
+
 	/* Housekeeping. */
 	_Alignas(64) struct resident_range resident_blocks;
 	struct resident_range resident_headers;
 	size_t spare_bytes; /* can be borrowed without a slab; SIZE_MAX = any, and it is not counted */
 	size_t spare_left;  /* of those, now; naturally atomic */
 	size_t borrowed_bytes;
+	int64_t returning_bytes;  /* naturally atomic */
 	uint32_t aside_first;     /* of slabs that were lent before: number + 1, 0 = none */
 	uint32_t aside_scattered; /* their count; naturally atomic */
 };
@@ -416,6 +420,16 @@ void item_memory_repay(struct item_memory *memory, size_t bytes)
 		note_borrowed(memory, memory->borrowed_bytes - bytes);
 }
 
+void item_memory_note_returning(struct item_memory *memory, int64_t bytes)
+{
+	__atomic_fetch_add(&memory->returning_bytes, bytes, __ATOMIC_RELAXED);
+}
+
+bool item_memory_is_returning(const struct item_memory *memory)
+{
+	return __atomic_load_n(&memory->returning_bytes, __ATOMIC_RELAXED) > 0;
+}
+
 bool item_memory_is_in_debt(const struct item_memory *memory)
 {
 	return __atomic_load_n(&memory->slabs_unpaid, __ATOMIC_RELAXED) > 0;
@@ -447,7 +461,8 @@ bool item_memory_housekeeping(struct item_memory *memory)
 
 int64_t item_memory_slabs_left(const struct item_memory *memory)
 {
-	return (int64_t)item_memory_slabs_free(memory) -
+	return (int64_t)item_memory_slabs_free(memory) +
+	       __atomic_load_n(&memory->returning_bytes, __ATOMIC_RELAXED) / ITEM_SLAB_SIZE -
 	       __atomic_load_n(&memory->slabs_overdrawn, __ATOMIC_RELAXED) -
 	       __atomic_load_n(&memory->slabs_unpaid, __ATOMIC_RELAXED);
 }
@@ -465,6 +480,11 @@ uint32_t item_memory_slabs_free(const struct item_memory *memory)
 uint32_t item_memory_slab_count(const struct item_memory *memory)
 {
 	return memory->slab_count - __atomic_load_n(&memory->slabs_aside, __ATOMIC_RELAXED);
+}
+
+struct eviction_node_pace *item_memory_pace(struct item_memory *memory)
+{
+	return &memory->pace;
 }
 
 struct item_slab *item_memory_slabs(const struct item_memory *memory)

@@ -89,10 +89,18 @@ bool item_memory_borrow(struct item_memory *memory, size_t bytes);
 /* The same for a need that must not be refused. Slabs that are not free now are set aside when they are. */
 void item_memory_borrow_anyway(struct item_memory *memory, size_t bytes);
 void item_memory_repay(struct item_memory *memory, size_t bytes);
+/* So many more, or fewer, bytes of slabs are borrowed only for a moment. They still count as left, and
+ * writes wait for them instead of being refused.
+ */
+void item_memory_note_returning(struct item_memory *memory, int64_t bytes);
+bool item_memory_is_returning(const struct item_memory *memory);
 /* Whether slabs that should be aside are not. Any thread. */
 bool item_memory_is_in_debt(const struct item_memory *memory);
 /* What can be borrowed before slabs are set aside; SIZE_MAX = any amount. Any thread. */
 size_t item_memory_spare_bytes(const struct item_memory *memory);
+
+/* The shards that compete for this memory share it. */
+struct eviction_node_pace *item_memory_pace(struct item_memory *memory);
 
 /* --- For item_pool --- */
 
@@ -106,7 +114,7 @@ void item_memory_give(struct item_memory *memory, struct item_slab *slab);
 /* Slabs not lent, and all; both without those set aside. A snapshot. */
 uint32_t item_memory_slabs_free(const struct item_memory *memory);
 uint32_t item_memory_slab_count(const struct item_memory *memory);
-/* The free slabs, less those that the node has taken beyond its limits. Negative while it is beyond them. */
+/* The free and the returning slabs, less those that the node has taken beyond its limits. Negative while it is beyond them. */
 int64_t item_memory_slabs_left(const struct item_memory *memory);
 
 /* The first header, and the first byte of the first slab. */

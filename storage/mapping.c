@@ -4,8 +4,10 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <sys/mman.h>
 #include <sys/param.h>
+#include <sys/resource.h>
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static CDS_LIST_HEAD(mappings);
@@ -67,6 +69,17 @@ void mapping_fini(struct mapping *mapping)
 	mapping_abandon(mapping);
 	release(mapping->start, mapping->size);
 	mapping->start = NULL;
+}
+
+bool mapping_is_space_limited(void)
+{
+	FILE *file = fopen("/proc/sys/vm/overcommit_memory", "re");
+	const bool is_strict = file && fgetc(file) == '2';
+	struct rlimit limit;
+
+	if (file)
+		fclose(file);
+	return is_strict || (getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY);
 }
 
 bool mapping_exists_at(uintptr_t address)

@@ -52,4 +52,7 @@ void mapping_touch(uint8_t *start, size_t size);
  */
 void mapping_discard(uint8_t *start, size_t size);
 
+/* Whether unused address space counts against a limit: that of `ulimit -v`, or strict overcommit. */
+bool mapping_is_space_limited(void);
+
 #endif

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Slots in chunks, the list of free slots threaded through them, versions and counts. */
+/* Versions, counts, modes and scans. partition_slots.c hands out the slots. */
 #include "storage/partition.h"
 
 #include <assert.h>
-#include <rte_prefetch.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <urcu-qsbr.h>
@@ -25,7 +24,7 @@ struct partition *partition_create(uint32_t number, uint32_t index, struct slot_
 		return NULL;
 	*partition = (struct partition){
 		.chunks = slot_space_directory(space, index),
-		.free_first = SLOT_NONE,
+		.vacant_first = SLOT_NONE,
 		.number = number,
 		.space = space,
 		.tables = tables,
@@ -93,69 +92,6 @@ uint64_t partition_version_next(struct partition *partition)
 	return next;
 }
 
-static bool add_chunk(struct partition *partition)
-{
-	uint32_t chunk = slot_space_take_chunk(partition->space);
-
-	if (chunk != SLOT_CHUNK_NONE)
-		__atomic_store_n(&partition->chunks[partition->chunk_count++], chunk,
-				 __ATOMIC_RELEASE);
-	return chunk != SLOT_CHUNK_NONE;
-}
-
-/* A scan that began before the partition became empty goes on to its old end. It finds no items there, and never another partition's slots. */
-uint32_t partition_remove_spare_chunk(struct partition *partition)
-{
-	uint32_t *last, chunk;
-
-	if (partition->chunk_count <= (partition->slot_count >> SLOT_CHUNK_BITS) + 1)
-		return SLOT_CHUNK_NONE;
-	last = &partition->chunks[--partition->chunk_count];
-	chunk = *last;
-	__atomic_store_n(last, SLOT_CHUNK_NONE, __ATOMIC_RELEASE);
-	return chunk;
-}
-
-static uint32_t take_unused_slot(struct partition *partition)
-{
-	uint64_t slot = partition->slot_count;
-
-	if (slot >= SLOT_COUNT_MAX ||
-	    (slot >> SLOT_CHUNK_BITS == partition->chunk_count && !add_chunk(partition)))
-		return SLOT_NONE;
-	__atomic_store_n(&partition->slot_count, slot + 1, __ATOMIC_RELEASE);
-	return (uint32_t)slot;
-}
-
-uint32_t partition_slot_take(struct partition *partition)
-{
-	uint32_t slot = partition->free_first;
-
-	if (slot == SLOT_NONE)
-		return take_unused_slot(partition);
-	partition->free_first = (*partition_slot_at(partition, slot) >> 1) - 1;
-	return slot;
-}
-
-void partition_slot_return(struct partition *partition, uint32_t slot)
-{
-	uint32_t link = (partition->free_first + 1) << 1; /* 0 for SLOT_NONE */
-
-	__atomic_store_n(partition_slot_at(partition, slot), link, __ATOMIC_RELAXED);
-	partition->free_first = slot;
-}
-
-void partition_slot_prefetch(const struct partition *partition, uint32_t slot)
-{
-	rte_prefetch0(partition_slot_at(partition, slot));
-}
-
-void partition_slot_prefetch_free(const struct partition *partition)
-{
-	if (partition->free_first != SLOT_NONE)
-		partition_slot_prefetch(partition, partition->free_first);
-}
-
 void partition_slot_link(struct partition *partition, const struct item *item, uint32_t locator)
 {
 	__atomic_store_n(partition_slot_at(partition, item->slot), locator << 1 | SLOT_USED,
@@ -177,8 +113,7 @@ static __attribute__((noinline)) void note_expiry(struct partition *partition,
 
 	if (old && item_has_expiry(old) && item_expires_at_ms(old) <= item_expires_at_ms(item))
 		return;
-	space->minutes[partition_slot_place(partition, item->slot)] =
-		minute_of(item_expires_at_ms(item));
+	*partition_minute_at(partition, item->slot) = minute_of(item_expires_at_ms(item));
 	if (!space->has_minutes)
 		__atomic_store_n(&space->has_minutes, true, __ATOMIC_RELAXED);
 }
@@ -293,18 +228,6 @@ void partition_note_put(struct partition *partition, const struct item *item,
 		tell_put(partition, item, old);
 }
 
-/* All slots are free: begin anew, so that walks do not pass what a partition once held. A scan that
- * is under way finds free slots up to its end, or keys inserted after its beginning.
- */
-static void forget_slots(struct partition *partition)
-{
-	partition->free_first = SLOT_NONE;
-	partition->databases.present = 0;
-	__atomic_store_n(&partition->slot_count, 0, __ATOMIC_RELEASE);
-	if (partition->chunk_count > 1)
-		partition->space->unvisited = partition->space->partition_count;
-}
-
 static bool is_empty(const struct partition *partition)
 {
 	return partition->items == 0 && partition->tombstones == 0 && partition->parts == 0;
@@ -314,8 +237,10 @@ void partition_slot_release(struct partition *partition, const struct item *item
 {
 	partition_slot_return(partition, item->slot);
 	count_out(partition, item);
-	if (is_empty(partition))
-		forget_slots(partition);
+	if (is_empty(partition)) {
+		partition->databases.present = 0;
+		partition_forget_slots(partition);
+	}
 	if (unlikely(partition->is_watched) && version != 0)
 		tell_removed(partition, item, version);
 }
@@ -563,8 +488,8 @@ void partition_finalize_import(struct partition *partition, uint32_t epoch, uint
 
 void partition_drop_open(const struct partition *partition, struct partition_scan *scan)
 {
-	scan->next = partition->drop_next;
 	scan->end = (uint32_t)partition->slot_count;
+	scan->next = MIN(partition->drop_next, scan->end);
 }
 
 bool partition_drop_close(struct partition *partition, const struct partition_scan *scan)
@@ -600,7 +525,7 @@ static bool is_due(uint16_t minute, uint64_t now_ms)
 static const struct item *item_if_due(const struct partition *partition, uint32_t slot,
 				      uint64_t now_ms)
 {
-	uint16_t *minute = &partition->space->minutes[partition_slot_place(partition, slot)];
+	uint16_t *minute = partition_minute_at(partition, slot);
 	const struct item *item;
 
 	if (!is_due(*minute, now_ms))

@@ -8,6 +8,7 @@
 
 #include "storage/item.h"
 #include "storage/key.h"
+#include "storage/status.h"
 
 /* A partition's items by slot: slot -> entry of the index -> item, under RCU. A key keeps its slot from its insertion to
  * its removal; scans walk slots, never the index (cuckoo displacement moves entries behind an index
@@ -23,7 +24,7 @@ struct partition_stats {
 	/* Users see this number, which leaves stored scripts out. 'items' has them, because copies compare it. */
 	uint64_t client_items;
 	uint64_t item_bytes;   /* keys and values */
-	uint64_t slots;        /* used since the partition was empty: the bound of a scan */
+	uint64_t slots;        /* none from here on is used: the bound of a scan */
 	uint64_t version_last; /* of the newest write */
 	uint64_t digest;       /* sum of version_digest() over the items: equal for equal copies */
 	uint64_t tombstones;   /* left by an import or a flush, in none of the above; swept within seconds */
@@ -156,14 +157,18 @@ void partition_set_sequence_first(struct partition *partition, uint64_t sequence
  */
 uint32_t partition_slot_take(struct partition *partition);
 
-/* Takes a chunk of slots that the partition no longer needs away from readers; SLOT_CHUNK_NONE: there is none. The caller gives it to the slot space after
- * a grace period.
+/* Calls slot_space_evacuate() for this place of the directory. Returns STATUS_RETRY if that has to
+ * wait, and STATUS_NOT_FOUND behind the last place.
  */
-uint32_t partition_remove_spare_chunk(struct partition *partition);
+enum status partition_evacuate_chunk(struct partition *partition, uint32_t place);
+
+/* Moves the scan past slots that have no chunk. Returns the work that this took, in slots. Any reader may call it. */
+uint32_t partition_scan_skip_holes(const struct partition *partition, struct partition_scan *scan,
+				   uint32_t work_max);
 
 /* Fetches the word of 'slot' from memory, for a partition_slot_release() soon. */
 void partition_slot_prefetch(const struct partition *partition, uint32_t slot);
-/* Fetches the word of the slot that partition_slot_take() reuses next, if there is one. */
+/* Fetches the chunk that partition_slot_take() uses next, if there is one. */
 void partition_slot_prefetch_free(const struct partition *partition);
 
 /* Lets the item's slot name its entry of the index: a new one, or one that has moved. */

@@ -18,14 +18,13 @@ struct partition_listener;
 /* A slot's word:
  *
  *      locator << 1 | SLOT_USED       it has the item of that entry of the index: see index_table.h
- *      (next free slot + 1) << 1      it has none, and is in the list of free slots, or was when last used
+ *      0                              it has none
  *
  * A slot's minute is a hint for the sweep of expired items, which reads minute after minute, but only few items. It is a time in units of
  * 65.5 seconds, modulo 2^16, before which the item does not expire; SLOT_MINUTE_NEVER says that it has no expiry. A write changes the
  * minute only if it shortens the key's life. The sweep corrects one that turns out to be too early. Only the owner uses minutes.
  */
 #define SLOT_USED 1u
-#define SLOT_COUNT_MAX (UINT32_MAX >> 1)
 #define SLOT_MINUTE_NEVER 0u
 #define MINUTE_MS_BITS 16
 /* A minute that is further ahead than half a cycle would look like the past. This leaves 3 days for a clock that is set back. */
@@ -35,9 +34,9 @@ static_assert(INDEX_LOCATOR_MAX <= UINT32_MAX >> 1, "a word has room for a locat
 
 /* The first cache line is what every write touches, the second what few do. */
 struct partition {
-	uint32_t *chunks;    /* by slot >> SLOT_CHUNK_BITS; those below 'slot_count' never change */
+	uint32_t *chunks;    /* the directory: see partition_slots.c */
 	uint64_t slot_count; /* released after the chunk's number: a bound for who begins to read */
-	uint32_t free_first; /* SLOT_NONE: no free slot */
+	uint32_t vacant_first; /* the place of the first chunk with a free slot, or SLOT_NONE */
 	uint32_t epoch;
 	uint64_t version_last;
 	uint64_t items; /* these three without tombstones, the first two without parts */
@@ -53,7 +52,7 @@ struct partition {
 	struct slot_space *space;
 	const struct index_tables *tables;
 	uint32_t number;
-	uint32_t chunk_count;  /* of 'chunks'; later entries are SLOT_CHUNK_NONE */
+	uint32_t chunk_count;  /* in the directory */
 	uint32_t drop_next;    /* the first slot that dropping has not yet passed */
 	uint8_t mode;          /* enum partition_mode */
 	bool is_flushing;      /* flushed items may be in its slots */
@@ -69,6 +68,8 @@ struct partition {
 
 	struct partition_databases databases;
 	uint64_t scripts; /* This counts the stored scripts among 'items'. */
+	uint32_t hole_min;       /* Every place below this has a chunk. */
+	uint32_t places_touched; /* No place from here on has ever had one. */
 
 	/* The scan of partition_export.h. */
 	uint64_t scan_since;
@@ -86,18 +87,28 @@ static inline void partition_note_watchers(struct partition *partition)
 	partition->is_watched = partition->export || partition->listener;
 }
 
-/* Where the slot is in the arrays of the space. Any thread. 'slot' was below 'slot_count' at some time. */
-static inline size_t partition_slot_place(const struct partition *partition, uint32_t slot)
+/* The number of the slot's chunk. Any thread. 'slot' was below 'slot_count' at some time. */
+static inline uint32_t partition_slot_chunk(const struct partition *partition, uint32_t slot)
 {
-	size_t chunk = __atomic_load_n(&partition->chunks[slot >> SLOT_CHUNK_BITS], __ATOMIC_ACQUIRE);
-
-	return chunk << SLOT_CHUNK_BITS | (slot & (SLOT_CHUNK_SLOTS - 1));
+	return __atomic_load_n(&partition->chunks[slot >> SLOT_CHUNK_BITS], __ATOMIC_ACQUIRE);
 }
 
 static inline uint32_t *partition_slot_at(const struct partition *partition, uint32_t slot)
 {
-	return &partition->space->words[partition_slot_place(partition, slot)];
+	return &partition->space->chunks[partition_slot_chunk(partition, slot)]
+			.words[slot % SLOT_CHUNK_SLOTS];
 }
+
+static inline uint16_t *partition_minute_at(const struct partition *partition, uint32_t slot)
+{
+	return &partition->space
+			->minutes[partition_slot_chunk(partition, slot)][slot % SLOT_CHUNK_SLOTS];
+}
+
+/* All slots are free: begin anew, so that walks do not pass what a partition once held. A scan that
+ * is under way finds free slots up to its end, or keys inserted after its beginning.
+ */
+void partition_forget_slots(struct partition *partition);
 
 /* The item of a slot's word, or NULL. Any reader. If a locator leads to no item, its entry has moved or gone, and the word tells which. */
 static inline struct item *partition_word_item(const struct partition *partition, const uint32_t *at)

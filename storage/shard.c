@@ -10,6 +10,7 @@
 #include <sys/param.h>
 
 #include "storage/counter.h"
+#include "storage/index_table.h"
 #include "storage/partition_listener.h"
 #include "storage/shard_state.h"
 
@@ -19,6 +20,8 @@
 #define CAPACITY_DEFAULT_BYTES 1024u
 #define CAPACITY_DEFAULT_MIN ((1u << 16) - 1)
 #define CAPACITY_DEFAULT_MAX ((1u << 20) - 1)
+
+#define SLOTS_PER_KEY 8u
 
 /* These tell chunks of slots and items from what the index retires. An item's size is added. */
 #define ARGUMENT_CHUNK (INDEX_ARGUMENT_MAX + 1)
@@ -86,21 +89,23 @@ static int create_partitions(struct shard *shard, const struct shard_options *op
 	return eviction_init(&shard->clock, &shard->expiry.walk);
 }
 
-/* Twice as many slots as the node's memory can hold of the smallest items, because a partition keeps its slots until all its items have gone. One more chunk for
- * each partition is the reserve of a backup.
+/* Keys that have stayed when their neighbours went keep more slots than they use. So the space is
+ * larger than the smallest items need, if that costs nothing. One more chunk for each partition is
+ * the reserve of a backup.
  */
 static int create_slots(struct shard *shard, uint32_t worker_count)
 {
 	struct item_memory_stats stats;
 	uint32_t owned_max = shard->partition_count / worker_count + 1;
-	uint64_t slot_max;
+	uint64_t key_max, slot_max;
 
 	item_memory_stats(shard->memory, &stats);
 	shard->shard_count = worker_count;
 	shard->memory_share = stats.limit_bytes / worker_count;
-	slot_max = stats.limit_bytes / item_pool_block_size(ITEM_HEADER_SIZE + 1);
-	return slot_space_init(&shard->slots, 2 * slot_max + (uint64_t)owned_max * SLOT_CHUNK_SLOTS,
-			       owned_max);
+	key_max = MIN(stats.limit_bytes / ITEM_HEADER_SIZE, INDEX_TABLE_ENTRY_MAX);
+	slot_max = mapping_is_space_limited() ? key_max : SLOTS_PER_KEY * key_max;
+	return slot_space_init(&shard->slots, slot_max + (uint64_t)owned_max * SLOT_CHUNK_SLOTS,
+			       key_max, owned_max);
 }
 
 static uint32_t capacity_initial(const struct shard_options *options)
@@ -160,6 +165,7 @@ static int create_parts(struct shard *shard, const struct shard_options *options
 		.name = options->name,
 		.capacity_initial =
 			MAX(capacity_initial(options), capacity_for(options->items_planned)),
+		.capacity_min = capacity_initial(options),
 		.entries_planned = options->items_planned,
 		.owner_evicts = options->eviction == EVICTION_ON,
 		.memory = options->memory,
@@ -208,6 +214,7 @@ int shard_create(struct shard **result, const struct shard_options *options)
 	shard->secret = options->secret;
 	shard->partition_of = options->partition_of;
 	shard->memory = options->memory;
+	shard->pace.node = item_memory_pace(options->memory);
 	shard->period = options->period;
 	shard->policy = options->eviction;
 	shard_flush_init(shard);
@@ -281,16 +288,11 @@ uint32_t shard_retire_chunks(struct shard *shard, uint32_t work_max)
 {
 	uint32_t work = 0;
 
-	for (; shard->slots.unvisited > 0 && work < work_max; work++) {
-		uint32_t i = shard->slots.unvisited - 1;
-		uintptr_t chunk = i < shard->owned_count
-					  ? partition_remove_spare_chunk(shard->partitions[i])
-					  : SLOT_CHUNK_NONE;
+	for (; shard->slots.removed != SLOT_CHUNK_NONE && work < work_max; work++) {
+		uintptr_t chunk = slot_space_next_removed(&shard->slots);
 
-		if (chunk != SLOT_CHUNK_NONE)
-			reclaim_retire(shard->reclaim, (void *)chunk, ARGUMENT_CHUNK);
-		else
-			shard->slots.unvisited = i;
+		reclaim_retire(shard->reclaim, (void *)chunk, ARGUMENT_CHUNK);
+		shard->retired_lately++;
 	}
 	return work;
 }
@@ -381,8 +383,8 @@ struct item *shard_lookup_again(const struct shard *shard, struct shard_batch *b
 
 /* --- Writes --- */
 
-/* Inserts push growth on by themselves, so that the previous table is empty before the current one,
- * twice as large, is full, however seldom the background gets its turn: SLOT_WALK_ITEMS items per
+/* Inserts push growth on by themselves, so that the previous table is empty before the current one
+ * is full, however seldom the background gets its turn: SLOT_WALK_ITEMS items per
  * INSERTS_PER_STEP inserts.
  */
 static void grow_by_insert(struct shard *shard)
@@ -422,7 +424,8 @@ enum status shard_refusal(const struct shard *shard)
 {
 	/* Whichever worker of a cache holds the slabs evicts, also for a worker that has no item. */
 	if ((shard->policy == EVICTION_ON && item_memory_slab_count(shard->memory) > 0) ||
-	    shard_is_sweeping(shard) || shard->loan.awaits_compaction)
+	    shard_is_sweeping(shard) || shard->loan.awaits_compaction ||
+	    item_memory_is_returning(shard->memory))
 		return STATUS_RETRY;
 	return shard->retired_bytes + shard->held_bytes + large_reads_bytes(shard->reads) >=
 			       shard->refused_size

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a shard does between requests: its table grows, items expire or are evicted, memory is emptied and freed. */
+/* What a shard does between requests: its table grows or shrinks, items expire or are evicted, memory is emptied and freed. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "storage/counter.h"
 #include "storage/shard_state.h"
@@ -21,14 +22,18 @@
 #define BUSY_SLICES_PER_GROWTH 64u
 
 #define SMALL_ITEM_SIZE 64u
+/* To copy a chunk of slots is as much work as to move so many entries. */
+#define CHUNK_WORK 4u
+
+/* A slice that catches up does so much work. */
+#define CATCH_UP_WORK 64u
+/* Work that is behind gets this part of the time that requests take. */
+#define CATCH_UP_SHARE 8u
+/* Freeing is behind when this part of the shard's memory waits for it. */
+#define RETIRED_SHARE 16u
 
 /* A shard counts as full so long after it had to evict. */
 #define FULL_MS 20u
-
-/* A cache frees so many bytes of slabs at a time, also without writes, while the items owe memory
- * to replication streams or an index.
- */
-#define DEBT_STEP_BYTES (4 * (uint64_t)ITEM_SLAB_SIZE)
 
 /* --- Growth of the index --- */
 
@@ -45,13 +50,17 @@ uint32_t shard_move_some(struct shard *shard, uint32_t slot_max)
 {
 	struct key_digest digests[SLOT_WALK_ITEMS];
 	struct item *items[SLOT_WALK_ITEMS];
-	uint32_t count;
-	uint32_t passed = slot_walk_step(&shard->growth, slot_max, 0, items, &count);
+	uint32_t passed = 0, count;
 
-	for (uint32_t i = 0; i < count; i++)
-		digests[i] = shard_digest_of(shard, items[i]);
-	index_move(shard->index, digests, items, count,
-		   &(struct index_mover){ link_moved, shard->growth.partition });
+	for (uint32_t found = 0;
+	     found < SLOT_WALK_ITEMS / 2 && passed < slot_max && index_is_moving(shard->index);
+	     found += count) {
+		passed += slot_walk_step(&shard->growth, slot_max - passed, 0, items, &count);
+		for (uint32_t i = 0; i < count; i++)
+			digests[i] = shard_digest_of(shard, items[i]);
+		index_move(shard->index, digests, items, count,
+			   &(struct index_mover){ link_moved, shard->growth.partition });
+	}
 	return passed;
 }
 
@@ -77,12 +86,44 @@ static uint32_t grow(struct shard *shard, uint32_t work_max)
 		shard->growth.scan = (struct partition_scan){ 0 };
 		return 0;
 	}
+	shard->head.is_behind = true;
 	if (work_max == SHARD_WORK_BUSY && !is_growth_awaited(shard) &&
 	    ++shard->busy_slices % BUSY_SLICES_PER_GROWTH != 0)
 		return 0;
 	while (work < work_max && index_is_moving(shard->index))
 		work += shard_move_some(shard, work_max - work);
 	return work;
+}
+
+/* --- Slots --- */
+
+/* A reader of the old chunk would not learn that an entry has moved to another table. Entries move
+ * only a grace period after a growth has begun, so it is enough that none has begun yet.
+ */
+static uint32_t evacuate_slots(struct shard *shard, uint32_t work_max)
+{
+	uint32_t work = 0;
+
+	while (shard->evacuating > 0 && !index_has_previous(shard->index) && work < work_max) {
+		enum status status = partition_evacuate_chunk(
+			shard->partitions[shard->evacuating - 1], shard->evacuating_place);
+
+		if (status == STATUS_RETRY)
+			return work;
+		shard->evacuating_place = status == STATUS_OK ? shard->evacuating_place + 1 : 0;
+		shard->evacuating -= status == STATUS_NOT_FOUND;
+		shard->head.is_behind = true;
+		work += CHUNK_WORK;
+	}
+	return work;
+}
+
+static __attribute__((noinline)) void review_sizes(struct shard *shard)
+{
+	shard->reviewed_ms = shard->now_ms;
+	index_review(shard->index, shard->now_ms, slot_space_grown_bytes(&shard->slots));
+	if (shard->evacuating == 0 && slot_space_change_half(&shard->slots))
+		shard->evacuating = shard->owned_count;
 }
 
 /* --- Eviction and expiry --- */
@@ -104,13 +145,39 @@ static void memory_state(const struct shard *shard, struct eviction_memory *memo
 	memory->grace_periods = __atomic_load_n(&shard->period->completed, __ATOMIC_RELAXED);
 }
 
-uint32_t shard_evict(struct shard *shard, uint32_t work_max)
+static uint32_t evict(struct shard *shard, uint32_t work_max, bool is_for_room)
 {
 	struct eviction_choice choice;
 	uint32_t work = eviction_sweep(&shard->clock, shard_item_ms(shard), work_max, &choice);
 
 	counter_add(&shard->evicted,
 		    shard_remove_all(shard, choice.partition, choice.items, choice.count));
+	/* A hand that finds nothing pays as for small items, so that its debt ends. */
+	shard->pace.owed -= choice.passed_bytes ?: work * SMALL_ITEM_SIZE;
+	shard->pace.untold += is_for_room ? choice.passed_bytes : 0;
+	return work;
+}
+
+uint32_t shard_evict(struct shard *shard, uint32_t work_max)
+{
+	return evict(shard, work_max, memory_runs_out(shard));
+}
+
+/* Items grow older by the other shards' writes too, or a shard without writes would keep them. */
+static uint32_t keep_pace(struct shard *shard, uint32_t work_max)
+{
+	uint32_t work = 0;
+	int64_t owed;
+
+	eviction_pace_update(&shard->pace, &shard->clock.hand);
+	/* While partitions arrive, the picker makes the room, and the hands move only for writes. */
+	if (shard->clock.is_arriving)
+		shard->pace.owed = 0;
+	owed = shard->pace.owed;
+	while (shard->pace.owed > 0 && work < work_max * SLICE_EVICTION_FACTOR)
+		work += evict(shard, work_max, false);
+	shard->clock.written += (uint64_t)(owed - shard->pace.owed);
+	shard->head.is_behind |= shard->pace.owed > 0;
 	return work;
 }
 
@@ -135,6 +202,7 @@ static uint32_t sweep_expired(struct shard *shard, uint32_t work_max)
 			      work_max, items, &count);
 	counter_add(&shard->expired,
 		    shard_remove_all(shard, shard->expiry.walk.partition, items, count));
+	shard->head.is_behind |= expiry_is_behind(&shard->expiry);
 	return passed;
 }
 
@@ -150,8 +218,7 @@ static uint32_t evict_ahead(struct shard *shard, uint32_t work_max)
 	eviction_tick(&shard->clock, item_pool_slabs(shard->pool) * ITEM_SLAB_SIZE, shard->now_ms);
 	if (!memory_runs_out(shard))
 		return 0;
-	if (item_memory_is_in_debt(shard->memory) && shard->reserve.slab_bytes < DEBT_STEP_BYTES)
-		shard->reserve.slab_bytes = DEBT_STEP_BYTES;
+	eviction_note_debt(&shard->reserve, item_memory_is_in_debt(shard->memory));
 	memory_state(shard, &memory);
 	retired_enough = shard->retired_bytes + shard->held_bytes +
 			 eviction_deficit(&shard->reserve, &memory, shard->now_ms);
@@ -161,7 +228,8 @@ static uint32_t evict_ahead(struct shard *shard, uint32_t work_max)
 	while (shard->retired_bytes + shard->held_bytes < retired_enough &&
 	       work < work_max * SLICE_EVICTION_FACTOR)
 		work += shard_evict(shard, work_max);
-	return work;
+	shard->head.is_behind |= work >= work_max * SLICE_EVICTION_FACTOR;
+	return shard->shard_count > 1 ? work + keep_pace(shard, work_max) : work;
 }
 
 /* Small items can fill the table while too few slabs are free to be borrowed for a larger one. Items then grow older as in a memory
@@ -190,7 +258,7 @@ static uint32_t evict_for_backup(struct shard *shard, uint32_t work_max)
 		return 0;
 	shard->is_asked_to_evict = false;
 	while (work < work_max * SLICE_EVICTION_FACTOR)
-		work += shard_evict(shard, work_max);
+		work += evict(shard, work_max, false);
 	return work;
 }
 
@@ -238,6 +306,7 @@ static uint32_t compact(struct shard *shard)
 		if (!item || !relocate(shard, item))
 			break;
 		moved++;
+		shard->head.is_behind = true;
 	}
 	return moved;
 }
@@ -274,6 +343,11 @@ void shard_set_item_shift(struct shard *shard, uint64_t shift_ms)
 	shard->item_shift_ms = shift_ms;
 }
 
+static bool is_freeing_behind(const struct shard *shard)
+{
+	return shard->retired_bytes > shard->memory_share / RETIRED_SHARE;
+}
+
 uint32_t shard_background(struct shard *shard, uint64_t now_ms, uint32_t work_max)
 {
 	uint32_t work;
@@ -281,46 +355,80 @@ uint32_t shard_background(struct shard *shard, uint64_t now_ms, uint32_t work_ma
 	shard->now_ms = now_ms;
 	shard_flush_due(shard, shard_item_ms(shard));
 	work = free_in_step(shard, work_max);
-	if (shard_is_sweeping(shard))
-		work += shard_sweep_flushed(shard, work_max) +
-			shard_sweep_hidden(shard, work_max, memory_runs_out(shard));
+	shard->head.is_behind = is_freeing_behind(shard) && work > 0;
+	if (shard_is_sweeping(shard)) {
+		const uint32_t swept = shard_sweep_flushed(shard, work_max) +
+				       shard_sweep_hidden(shard, work_max, memory_runs_out(shard));
+
+		shard->head.is_behind |= swept > 0;
+		work += swept;
+	}
+	if (now_ms != shard->reviewed_ms)
+		review_sizes(shard);
 	work += grow(shard, work_max);
 	work += sweep_expired(shard, work_max);
 	work += evict_ahead(shard, work_max);
 	work += evict_for_index(shard, work_max);
 	work += evict_for_backup(shard, work_max);
 	shard_loan_repay(shard);
-	if (shard->cleared_pages)
+	if (shard->cleared_pages) {
 		work += shard_sweep_shelves(shard, work_max);
+		shard->head.is_behind = true;
+	}
 	work += compact(shard);
-	if (shard->slots.unvisited > 0)
-		work += shard_retire_chunks(shard, work_max);
+	work += evacuate_slots(shard, work_max);
+	if (shard->slots.removed != SLOT_CHUNK_NONE)
+		work += shard_retire_chunks(shard, SLICE_RECLAIM_SHORT);
 	work += large_check_background(shard, work_max);
 	large_uploads_background(shard);
 	large_reads_background(shard);
 	return work;
 }
 
-/* A partition keeps its slots until all its items have gone, so a shard can have more of them than its table has entries. */
+void shard_catch_up(struct shard *shard)
+{
+	if (is_freeing_behind(shard))
+		reclaim_poll(shard->reclaim, CATCH_UP_WORK);
+	shard_background(shard, shard->now_ms, CATCH_UP_WORK);
+}
+
+/* To remove an item takes about as long as to store it. So a sweep that has become late while the
+ * memory fills gets as much time as the requests. So does a move of entries that new keys may soon wait for.
+ */
+uint64_t shard_catch_up_time(const struct shard *shard, uint64_t busy_time)
+{
+	const bool is_sweep_urgent =
+		expiry_is_late(&shard->expiry) &&
+		item_memory_slabs_free(shard->memory) < item_memory_slab_count(shard->memory) / 2;
+	const bool is_move_urgent =
+		index_is_moving(shard->index) &&
+		index_entries(shard->index) > index_capacity(shard->index) / 4 * 3;
+
+	return is_sweep_urgent || is_move_urgent ? busy_time : busy_time / CATCH_UP_SHARE;
+}
+
+/* The index borrows for a slot with each entry of its table. Partly used chunks can take more. */
 static void borrow_for_slots(struct shard *shard)
 {
-	uint64_t bytes = resident_range_bytes(&shard->slots.resident_words) +
-			 resident_range_bytes(&shard->slots.resident_minutes);
-	struct index_stats index;
-	uint64_t covered;
+	const uint64_t bytes = slot_space_grown_bytes(&shard->slots);
+	const uint64_t covered =
+		index_capacity(shard->index) * SLOT_BYTES + SHARD_SLOTS_SPARE_BYTES;
+	const uint64_t wanted = bytes - MIN(bytes, covered);
 
-	index_stats(shard->index, &index);
-	covered = index.capacity * SLOT_BYTES + shard->slots_borrowed + SHARD_SLOTS_SPARE_BYTES +
-		  (uint64_t)shard->owned_count * SLOT_CHUNK_SLOTS * SLOT_BYTES;
-	if (bytes > covered && item_memory_borrow(shard->memory, bytes - covered))
-		shard->slots_borrowed += bytes - covered;
+	if (wanted < shard->slots_borrowed)
+		item_memory_repay(shard->memory, shard->slots_borrowed - wanted);
+	else if (wanted > shard->slots_borrowed)
+		item_memory_borrow_anyway(shard->memory, wanted - shard->slots_borrowed);
+	shard->slots_borrowed = wanted;
 }
 
 bool shard_housekeeping(struct shard *shard)
 {
-	bool prefaulted = slot_space_prefault(&shard->slots);
+	bool has_worked = slot_space_housekeeping(&shard->slots);
 
-	if (prefaulted)
+	has_worked |= index_housekeeping(shard->index);
+	/* The loan of the larger table covers the slots until that table is gone. */
+	if (!index_is_shrinking(shard->index))
 		borrow_for_slots(shard);
-	return index_housekeeping(shard->index) || prefaulted;
+	return has_worked;
 }

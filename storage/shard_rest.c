@@ -56,7 +56,8 @@ bool shard_rest_wants_housekeeping(struct shard_rest *rest, const struct shard *
 	bool has_grown;
 
 	if (index_retries_build(shard->index) || index_is_urgent(shard->index) ||
-	    index_is_about_to_grow(shard->index))
+	    index_is_about_to_grow(shard->index) || index_wants_smaller(shard->index) ||
+	    shard->evacuating > 0)
 		return true;
 	if (!has_news(rest, shard))
 		return false;
@@ -112,6 +113,7 @@ uint64_t shard_rest_due_ms(struct shard_rest *rest, struct shard *shard, uint64_
 
 	/* A busy owner frees in step with its writes. One that is about to sleep has time for more. */
 	reclaim_poll(shard->reclaim, COLLECTED_OBJECTS_MAX);
+	shard->reviewed_ms = 0;
 	due_ms = background_due_ms(rest, shard, now_ms);
 	if (has_news(rest, shard))
 		due_ms = MIN(due_ms, MAX(rest->tell_ms, now_ms + 1));
@@ -124,6 +126,7 @@ uint64_t shard_rest_due_ms(struct shard_rest *rest, struct shard *shard, uint64_
 		due_ms = MIN(due_ms, MAX(when_item_clock_shows(
 						 shard, expiry_paused_until_ms(&shard->expiry)),
 					 now_ms + SHARD_REST_EXPIRY_MS));
+	due_ms = MIN(due_ms, index_review_due_ms(shard->index, now_ms));
 	if (shard->hidden.left > 0)
 		due_ms = MIN(due_ms, shard->hidden.due_ms);
 	return MIN(due_ms, when_item_clock_shows(shard, shard->flushes.due_ms));

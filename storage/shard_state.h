@@ -4,6 +4,7 @@
 #define STORAGE_SHARD_STATE_H
 
 #include "storage/eviction.h"
+#include "storage/eviction_pace.h"
 #include "storage/eviction_reserve.h"
 #include "storage/expiry.h"
 #include "storage/index.h"
@@ -55,10 +56,11 @@ struct shard {
 	struct expiry expiry;
 	struct eviction_clock clock;
 	struct eviction_reserve reserve;
+	struct eviction_pace pace;
 	struct flush_sweep flushes;
 	struct hidden_sweep hidden;
 	struct shard_loan loan;
-	struct slot_walk growth; /* over the items whose entries move to a larger table */
+	struct slot_walk growth; /* over the items whose entries move to another table */
 	uint32_t growth_debt;    /* inserts since the last step of growth */
 	uint32_t busy_slices;    /* that have left the growth alone */
 	bool has_timed_versions; /* see version_first_sequence() */
@@ -86,6 +88,11 @@ struct shard {
 	uint64_t expired;
 	uint64_t evicted;
 	uint64_t relocated;
+	/* So many partitions have chunks of slots to evacuate, the last of them from this place on. */
+	uint32_t evacuating;
+	uint32_t evacuating_place;
+	/* The sizes of the index and of the slots' space were last looked at then. */
+	uint64_t reviewed_ms;
 	/* These are in the order of 'partitions'. */
 	struct shelf *shelves;
 	/* These pages list items that are yet to be freed. */
@@ -99,10 +106,11 @@ static inline uint64_t shard_item_ms(const struct shard *shard)
 	return shard->now_ms + shard->item_shift_ms;
 }
 
-/* Slots that the walks pass, about: whole chunks. */
+/* Slots that the walks pass, about: whole chunks, the holes between them, and one for each partition. */
 static inline uint64_t shard_slot_count(const struct shard *shard)
 {
-	return (uint64_t)shard->slots.chunk_count * SLOT_CHUNK_SLOTS;
+	return (uint64_t)shard->slots.chunk_count * SLOT_CHUNK_SLOTS +
+	       shard->slots.directory_entries / SLOT_ENTRIES_PER_WORK + shard->owned_count;
 }
 
 static inline struct key_digest shard_digest_of(const struct shard *shard, const struct item *item)
@@ -116,7 +124,7 @@ static inline struct key_digest shard_digest_of(const struct shard *shard, const
 
 /* Frees 'item', which no reader can find any more, after a grace period. */
 void shard_retire(struct shard *shard, struct item *item);
-/* The same for chunks of slots that empty partitions no longer need. Returns the work done. */
+/* The same for chunks of slots that have left their partitions. Returns the work done. */
 uint32_t shard_retire_chunks(struct shard *shard, uint32_t work_max);
 /* 'version' is the removal's, or 0: see partition_slot_release(). */
 void shard_unpublish(struct shard *shard, struct partition *partition, struct item *item,

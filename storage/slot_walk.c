@@ -2,6 +2,10 @@
 /* Partition after partition, round and round. */
 #include "storage/slot_walk.h"
 
+#include <sys/param.h>
+
+#include "storage/slot_space.h"
+
 static void enter_next_partition(struct slot_walk *walk)
 {
 	walk->partition = walk->partitions[walk->partition_next];
@@ -13,7 +17,7 @@ uint32_t slot_walk_step(struct slot_walk *walk, uint32_t slot_max, uint64_t expi
 			struct item **items, uint32_t *item_count)
 {
 	const struct item **found = (const struct item **)items;
-	uint32_t start;
+	uint32_t start, work;
 
 	*item_count = 0;
 	if (walk->partition_count == 0 || slot_max == 0)
@@ -27,7 +31,11 @@ uint32_t slot_walk_step(struct slot_walk *walk, uint32_t slot_max, uint64_t expi
 		walk->scan.next = walk->scan.end;
 		return 1;
 	}
+	work = partition_scan_skip_holes(walk->partition, &walk->scan, slot_max);
+	if (work > 0)
+		return work;
 	start = walk->scan.next;
+	slot_max = MIN(slot_max, SLOT_CHUNK_SLOTS - start % SLOT_CHUNK_SLOTS);
 	if (expired_at_ms != 0)
 		*item_count =
 			partition_scan_next_expired(walk->partition, &walk->scan, expired_at_ms,

@@ -30,9 +30,9 @@ static inline bool slot_walk_is_between_rounds(const struct slot_walk *walk)
 	return walk->partition_next == 0 && partition_scan_is_done(&walk->scan);
 }
 
-/* One step: goes on until SLOT_WALK_ITEMS items are found, 'slot_max' slots passed or the partition
+/* One step: goes on until SLOT_WALK_ITEMS items are found, 'slot_max' slots passed or the chunk
  * ends. Returns the slots passed, at least 1 when 'slot_max' is: an empty
- * partition, or one that is skipped, counts as one.
+ * partition, or one that is skipped, counts as one, and so do a few holes.
  * 'expired_at_ms' is 0 for all items, else leaves out those certain not to be expired then. The
  * items were prefetched.
  */

@@ -49,7 +49,11 @@ uint32_t key_walk_next(struct key_walk *walk, const struct item **items, uint32_
 
 void key_walk_close(const struct key_walk *walk, struct key_cursor *cursor)
 {
-	cursor->slot = walk->scan.next;
-	if (partition_scan_is_done(&walk->scan))
+	static const uint32_t skip_work_max = 256;
+	struct partition_scan scan = walk->scan;
+
+	partition_scan_skip_holes(walk->partition, &scan, skip_work_max);
+	cursor->slot = scan.next;
+	if (partition_scan_is_done(&scan))
 		*cursor = (struct key_cursor){ .partition = cursor->partition + 1 };
 }

@@ -29,7 +29,7 @@ static struct fixture *open_fixture(void)
 {
 	struct fixture *fixture = calloc(1, sizeof(*fixture) + 2);
 
-	CU_ASSERT_EQUAL_FATAL(slot_space_init(&fixture->space, SLOT_MAX, 2), 0);
+	CU_ASSERT_EQUAL_FATAL(slot_space_init(&fixture->space, SLOT_MAX, SLOT_MAX, 2), 0);
 	fixture->table.entries = fixture->entries;
 	fixture->tables.by_generation[0] = &fixture->table;
 	fixture->first = partition_create(7, 0, &fixture->space, &fixture->tables);

@@ -507,7 +507,7 @@ static struct race *open_race(void)
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(race);
 	memset(race, 0, sizeof(*race));
-	CU_ASSERT_EQUAL_FATAL(slot_space_init(&race->space, RACE_SLOTS, 1), 0);
+	CU_ASSERT_EQUAL_FATAL(slot_space_init(&race->space, RACE_SLOTS, RACE_SLOTS, 1), 0);
 	race->table.entries = race->entries;
 	race->tables.by_generation[0] = &race->table;
 	race->partition = partition_create(0, 0, &race->space, &race->tables);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Items and the index in one limit: slabs are set aside for tables, and come back. */
 #include "storage/resident_range.h"
+#include "storage/shard_state.h"
 #include "tests/unit/storage/shard_fixture.h"
 
 #define MIB ((size_t)1 << 20)
@@ -273,6 +274,7 @@ static void partitions_that_pass_through_give_their_slots_back(void)
 	fixture_open(&fixture, &(struct fixture_options){ .memory_bytes = MIB,
 							  .capacity = 32768,
 							  .partition_count = 16 });
+	fixture.shard->slots.chunk_max = 100000 / SLOT_CHUNK_SLOTS;
 	entries_max = entries_max_of(&fixture);
 	CU_ASSERT(16 * 16000 > 2 * entries_max);
 	for (uint32_t p = 0; p < 16; p++) {
@@ -280,7 +282,7 @@ static void partitions_that_pass_through_give_their_slots_back(void)
 		drop_partition(&fixture, p);
 	}
 	/* Each partition keeps its first chunk. */
-	CU_ASSERT_EQUAL(entries_max_of(&fixture), entries_max - 16 * UINT64_C(1024));
+	CU_ASSERT_EQUAL(entries_max_of(&fixture), entries_max - 16 * SLOT_CHUNK_SLOTS);
 	CU_ASSERT_EQUAL(shard_find_limit(fixture.shard, ROOM_FOR_COPY), ROOM_NO_LIMIT);
 	fixture_close(&fixture);
 }

@@ -6,12 +6,15 @@
 #include <rte_version.h>
 
 #include "storage/grace_thread.h"
+#include "storage/partition_export.h"
+#include "storage/shard_state.h"
 #include "tests/unit/storage/shard_fixture.h"
 
 #define PERMANENT 2000u
 #define KEYS 60000u
 #define OWNER_STEPS 400000u
 #define GROWTHS 4u
+#define FLOOD_KEYS 120000u
 
 struct world {
 	struct fixture fixture;
@@ -19,6 +22,7 @@ struct world {
 	bool stop;
 	uint64_t lookups; /* of permanent keys */
 	uint64_t scans;
+	bool is_exporting; /* set by the owner, cleared by the scanner */
 	uint64_t misses;   /* permanent keys not found */
 	uint64_t mangled;  /* values that are not of their key */
 	uint64_t backward; /* versions older than one seen before */
@@ -153,6 +157,59 @@ static void *scan_for_ever(void *context)
 	return NULL;
 }
 
+/* Scans as a move does. Shipped writes are not needed, because permanent keys stay in their slots. */
+static void *export_for_ever(void *context)
+{
+	struct world *world = context;
+	struct partition *partition = fixture_partition(&world->fixture);
+	uint64_t expected = 0, found = 0;
+
+	for (uint64_t i = 0; i < PERMANENT; i++)
+		expected +=
+			fixture_key(&world->fixture, i, &(struct fixture_key){ 0 }).partition == 0;
+	rcu_register_thread();
+	for (; !__atomic_load_n(&world->stop, __ATOMIC_RELAXED); rcu_quiescent_state()) {
+		const struct item *items[32];
+
+		if (!__atomic_load_n(&world->is_exporting, __ATOMIC_ACQUIRE))
+			continue;
+		for (uint32_t i = partition_export_take(partition, 32, items); i-- > 0;) {
+			uint64_t key;
+
+			world->mangled += !is_whole(items[i]);
+			memcpy(&key, item_key(items[i]) + 8, sizeof(key));
+			found += key < PERMANENT;
+		}
+		if (partition_export_is_done(partition)) {
+			world->misses += found != expected;
+			world->scans++;
+			found = 0;
+			__atomic_store_n(&world->is_exporting, false, __ATOMIC_RELEASE);
+		}
+	}
+	rcu_unregister_thread();
+	return NULL;
+}
+
+static void ship_nothing(struct partition_export *export __rte_unused,
+			 const struct record *record __rte_unused)
+{
+}
+
+static void end_turn(struct world *world)
+{
+	static struct partition_export export = { ship_nothing };
+	struct fixture *fixture = &world->fixture;
+
+	if (!__atomic_load_n(&world->is_exporting, __ATOMIC_ACQUIRE)) {
+		partition_end_export(fixture_partition(fixture));
+		partition_begin_export(fixture_partition(fixture), &export, 0);
+		__atomic_store_n(&world->is_exporting, true, __ATOMIC_RELEASE);
+	}
+	shard_background(fixture->shard, fixture->now_ms, FIXTURE_WORK_MAX);
+	rcu_quiescent_state();
+}
+
 static uint64_t growths_of(const struct fixture *fixture)
 {
 	struct shard_stats stats;
@@ -186,11 +243,37 @@ static void write_for_a_while(struct world *world)
 		if (step % 4096 == 0 &&
 		    growths_of(fixture) == GROWTHS) /* one more, which skips sizes */
 			shard_expect(fixture->shard, room_need_of(KEYS, KEYS));
-		if (step % 16 == 0) {
-			shard_background(fixture->shard, fixture->now_ms, FIXTURE_WORK_MAX);
-			rcu_quiescent_state();
-		}
+		if (step % 16 == 0)
+			end_turn(world);
 	}
+}
+
+static bool has_shrunk(const struct shard *shard)
+{
+	return index_capacity(shard->index) < 16 * PERMANENT && !index_has_previous(shard->index) &&
+	       slot_space_grown_bytes(&shard->slots) < FLOOD_KEYS * sizeof(uint32_t) * 3 / 4;
+}
+
+/* All but the permanent keys go after a flood, so that the index shrinks and the slots move. */
+static void flood_and_shrink(struct world *world)
+{
+	struct fixture *fixture = &world->fixture;
+
+	for (uint64_t step = 0; step < 2 * FLOOD_KEYS; step++) {
+		if (step < FLOOD_KEYS)
+			put(fixture, PERMANENT + step, step);
+		else
+			fixture_remove(fixture, PERMANENT + step - FLOOD_KEYS);
+		if (step % 16 == 0)
+			end_turn(world);
+	}
+	for (uint64_t step = 0; !has_shrunk(fixture->shard) && step < 1000 * OWNER_STEPS; step++) {
+		if (reclaim_pending(fixture->shard->reclaim) < PERMANENT)
+			put(fixture, step % PERMANENT, step);
+		fixture->now_ms++;
+		end_turn(world);
+	}
+	CU_ASSERT(has_shrunk(fixture->shard));
 }
 
 static void run(void *(*read)(void *))
@@ -214,6 +297,7 @@ static void run(void *(*read)(void *))
 		grace_thread_start(&world->grace, &world->fixture.period, &grace_options), 0);
 	CU_ASSERT_EQUAL_FATAL(pthread_create(&reader, NULL, read, world), 0);
 	write_for_a_while(world);
+	flood_and_shrink(world);
 	__atomic_store_n(&world->stop, true, __ATOMIC_RELAXED);
 	rcu_thread_offline();
 	pthread_join(reader, NULL);
@@ -239,6 +323,11 @@ static void a_scanning_reader_sees_each_key_once(void)
 	run(scan_for_ever);
 }
 
+static void the_scan_of_a_move_sees_each_key_once(void)
+{
+	run(export_for_ever);
+}
+
 static unsigned dpdk_year = RTE_VER_YEAR;
 
 /* Replaces DPDK's function. */
@@ -261,6 +350,7 @@ int main(void)
 		UNIT_TEST(a_reader_never_misses_a_key_that_is_there),
 		UNIT_TEST(a_scanning_reader_sees_each_key_once),
 		UNIT_TEST(a_scanning_reader_sees_each_key_once_in_plain_tables),
+		UNIT_TEST(the_scan_of_a_move_sees_each_key_once),
 		{ NULL, NULL },
 	};
 

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Keeps the eviction hands of a node's shards at about one pace.
+ *
+ * A shard moves its hand when it needs room. One that gets few writes for its size would so keep
+ * old, unread items, while the others evict their newest. Therefore every hand also has to make
+ * nearly as many rounds as the node's hands make on average. What it evicts serves the other shards.
+ */
+#ifndef STORAGE_EVICTION_PACE_H
+#define STORAGE_EVICTION_PACE_H
+
+#include <stdint.h>
+
+/* A round of the hand over all items counts so much. */
+#define EVICTION_ROUND (UINT64_C(1) << 20)
+/* A shard looks at the node's pace once in this part of a round. */
+#define EVICTION_PACE_STEP (EVICTION_ROUND / 128)
+
+/* Thread safety: all shards of a node add to these, atomically. */
+struct eviction_node_pace {
+	/* The keys and values that the hands can pass have so many bytes. */
+	uint64_t bytes;
+	/* The hands have made so many rounds on average, to make room for their own shards. */
+	uint64_t rounds;
+};
+
+/* Thread safety: owner core only. */
+struct eviction_pace {
+	struct eviction_node_pace *node;
+	/* This is the shard's part of node->bytes. */
+	uint64_t bytes;
+	uint64_t rounds_seen;
+	/* The hand has passed so many bytes for its own shard that node->rounds lacks. */
+	uint64_t untold;
+	/* The hand is behind by so many bytes. */
+	int64_t owed;
+};
+
+struct slot_walk;
+
+/* Exchanges news with the node once there are enough, and updates 'owed'. */
+void eviction_pace_update(struct eviction_pace *pace, const struct slot_walk *hand);
+
+#endif
