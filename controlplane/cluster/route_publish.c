@@ -61,7 +61,6 @@ static struct route_peer peer_of(const struct node *self, const struct node *oth
 {
 	struct route_peer peer = { .token_in = node_session_token(other, self),
 				   .token_out = node_session_token(self, other),
-				   .features = other->features,
 				   .is_sealed = seals(self) && seals(other),
 				   .instance = instance_of(other) };
 
