@@ -150,9 +150,15 @@ static void refuse(const struct options *options, FILE *errors)
 			is_for_items ? "lower storage.memory, or leave it out" : advice);
 }
 
+/* This counts each job as large as release 0.5.0 did. Otherwise a node could keep more jobs or a
+ * larger ring after its upgrade, and then lack the room for its items.
+ */
 static bool reserves_too_much(const struct options *options)
 {
-	uint64_t reserve = memory_plan_reserve(options);
+	const uint32_t jobs = options->migration_jobs;
+	const uint64_t job_size = (options->cluster_copies > 1 ? 36 : 28) * MIB;
+	uint64_t reserve = memory_plan_reserve(options) + RTE_MIN(jobs, SYNC_JOBS_USUAL) * job_size -
+			   sync_reserve_bytes(jobs, options->node_memory_max) / MIB * MIB;
 
 	return reserve > options->node_memory_max / 3 ||
 	       reserve + shared_size_min(options) > options->node_memory_max;

@@ -523,7 +523,7 @@ static void a_cache_that_could_outgrow_its_group_is_limited_unasked(void)
 		0);
 }
 
-static void jobs_follow_the_workers_in_the_same_memory(void)
+static void jobs_follow_the_workers(void)
 {
 	const struct options wide = IN_GROUP(8192, AUTO, MEMBER, "data.workers=16");
 	const struct options set =
@@ -625,7 +625,7 @@ int main(void)
 		UNIT_TEST(the_longest_lists_fit_their_buffers),
 		UNIT_TEST(packet_buffers_decide_the_memory_of_dpdk),
 		UNIT_TEST(a_limit_of_the_process_must_fit_the_machine),
-		UNIT_TEST(jobs_follow_the_workers_in_the_same_memory),
+		UNIT_TEST(jobs_follow_the_workers),
 		UNIT_TEST(pipes_get_a_small_reserve_that_earlier_limits_hold),
 		UNIT_TEST(a_member_keeps_room_for_batches_and_streams),
 		UNIT_TEST(meminfo_is_understood),
