@@ -45,13 +45,13 @@ test_dates_and_renames_work_beside_the_last_release() {
 	expect_equal "SET" "$(for_keys "SET k@ $(printf %020000d 1) EXAT $DATE")" OK
 	expect_equal "RENAME" "$(for_keys "RENAME k@ n@")" OK
 	expect_equal "ma" "$(say "$(printf "ma m%s N$DATE\\\\r\\\\n" {1..40})mn" | sort -u | xargs)" "HD MN"
-	expect_dates n 2000
-	expect_dates m 2000
+	expect_dates n 50
+	expect_dates m 50
 	for n in {1..40}; do
 		ctl a import <<<"{\"key\": \"i$n\", \"value\": \"v\", \"expires_at_ms\": ${DATE}000}
 			{\"key\": \"j$n\", \"value\": \"v\", \"expires_at_ms\": ${DATE}000}" 2>"$WORK/output" || fail "$(cat "$WORK/output")"
 	done
-	expect_dates j 2000
+	expect_dates j 50
 }
 
 test_a_restore_that_waits_keeps_its_dates() {

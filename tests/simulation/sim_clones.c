@@ -159,6 +159,7 @@ static void deliver(struct sim *sim, const struct sim_event *message)
 	} else if (server->paused_us > sim->now_us) {
 		post(*message, server->paused_us - sim->now_us, message->bytes, message->size);
 	} else {
+		sim->result->counts.clone_calls += message->kind == EVENT_ASK;
 		hand_in(server->node, message);
 		sim_turn_in(sim, sim_node_index_at(message->node), 1);
 	}
@@ -216,6 +217,7 @@ void sim_clones_start(struct sim *sim, const struct sim_node_options *original,
 	options.seed = prng_next(&sim->prng);
 	options.now_us = sim->now_us;
 	options.disk = disk;
+	options.pipes = sim_pipe_host(NULL);
 	options.host = (struct sim_node_host){ .context = clone,
 					       .gossip = send_gossip,
 					       .ask = send_ask,

@@ -182,9 +182,16 @@ static void shorten_nothing(void *context __rte_unused, uint64_t node __rte_unus
 {
 }
 
+static bool refuse_end(void *context __rte_unused, struct pipe *pipe __rte_unused,
+		       uint64_t node __rte_unused, const uint8_t *ticket __rte_unused)
+{
+	return false;
+}
+
 struct pipe_host sim_pipe_host(struct server *server)
 {
-	return (struct pipe_host){ connect_end, wake_end, shorten_nothing, server };
+	return (struct pipe_host){ server ? connect_end : refuse_end, wake_end, shorten_nothing,
+				   server };
 }
 
 static bool is_due(const struct sim_pipe_end *end)

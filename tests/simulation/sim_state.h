@@ -326,6 +326,7 @@ uint64_t sim_channel_arrival(struct sim *sim, uint32_t from, uint32_t to, size_t
 
 /* ---- sim_pipes.c ---- */
 
+/* A node without a server can connect no pipe. */
 struct pipe_host sim_pipe_host(struct server *server);
 /* The node has had its turn, or is about to end. */
 void sim_step_pipes(struct server *server);

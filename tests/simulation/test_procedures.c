@@ -42,14 +42,18 @@ static uint32_t count_voters(const struct sim *sim)
 	return cluster_raft(cluster_at(sim, 0))->saved.base.voters.count;
 }
 
+/* A procedure with clones has met its situation if one of them has called a member. */
 static void try_rounds(enum procedure procedure, enum procedure_fault fault, uint64_t rounds)
 {
+	uint64_t calls = 0;
+
 	for (uint64_t round = 1; round <= rounds; round++) {
 		struct sim_options options = { .seed = procedures_seed(procedure, fault, round) };
 
 		procedures_choose(&options);
-		run(&options);
+		calls += run(&options).clone_calls;
 	}
+	CU_ASSERT(calls > 0 || procedure < PROCEDURE_CLONE_SNAPSHOTS);
 }
 
 /* ---- stops ---- */

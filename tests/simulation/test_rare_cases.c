@@ -235,15 +235,15 @@ SCENE(a_cache_starts_with_the_part_of_its_file_that_fits, WITH_DISKS, .node_coun
 /* Seeds seal only with --seal. These have one to three copies. */
 static void sealed_nodes_keep_the_invariants(void)
 {
-	uint64_t moves = 0;
+	uint64_t sealed = 0;
 
 	for (uint32_t seed = 1; seed <= 6; seed++)
-		moves += run(&(struct sim_options){ .seed = seed,
-						    .copies = 1 + seed % 3,
-						    .is_sealing = true,
-						    .faults = SIM_FAULT_ALL })
-				 .moves;
-	CU_ASSERT(moves > 0);
+		sealed += run(&(struct sim_options){ .seed = seed,
+						     .copies = 1 + seed % 3,
+						     .is_sealing = true,
+						     .faults = SIM_FAULT_ALL })
+				  .sealed;
+	CU_ASSERT(sealed > 0);
 }
 
 /* Node 1 is cut off with the last copies. Node 2 knows only an earlier instance of it, as it would

@@ -8,6 +8,7 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 #include "dataplane/replication/replication_state.h"
+#include "tests/simulation/sim_state.h"
 #include "tests/unit/unit_require.h"
 
 #define START_MS 1000u
@@ -142,6 +143,7 @@ void wide_add(struct wide_cluster *wide, uint32_t worker_count, uint32_t zone)
 		.zone = zone,
 		.is_auto = wide->rebalances,
 		.rebalance_seed = index,
+		.pipes = sim_pipe_host(NULL),
 		.host = { wide, on_gossip, on_ask, on_answer, on_frame, on_end, ignore_routes,
 			  ignore },
 		.log = &(struct log){ stderr, LOG_LEVEL_ERROR, NULL },

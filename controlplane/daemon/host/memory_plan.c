@@ -157,7 +157,8 @@ static bool reserves_too_much(const struct options *options)
 {
 	const uint32_t jobs = options->migration_jobs;
 	const uint64_t job_size = (options->cluster_copies > 1 ? 36 : 28) * MIB;
-	uint64_t reserve = memory_plan_reserve(options) + RTE_MIN(jobs, SYNC_JOBS_USUAL) * job_size -
+	uint64_t reserve = memory_plan_reserve(options) +
+			   RTE_MIN(jobs, SYNC_JOBS_USUAL) * job_size -
 			   sync_reserve_bytes(jobs, options->node_memory_max) / MIB * MIB;
 
 	return reserve > options->node_memory_max / 3 ||

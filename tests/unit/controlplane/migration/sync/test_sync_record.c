@@ -52,21 +52,20 @@ static void test_records_come_back_equal(void)
 	uint8_t bytes[FRAME_SIZE];
 	size_t size = write_three(bytes);
 	struct record record;
-	size_t next = 0;
 
 	CU_ASSERT_EQUAL_FATAL(decode(bytes, size, 3), 0);
 
-	record = found[next++];
+	record = found[0];
 	CU_ASSERT_EQUAL(record.version, 1);
 	CU_ASSERT_EQUAL(record.expires_at_ms, UINT64_C(0xfedcba987654));
 	CU_ASSERT(record.key_size == 5 && memcmp(record.key, "apple", 5) == 0);
 	CU_ASSERT(record.value_size == 3 && memcmp(record.value, "red", 3) == 0);
 	CU_ASSERT_FALSE(record.is_tombstone);
-	record = found[next++];
+	record = found[1];
 	CU_ASSERT_EQUAL(record.version, UINT64_MAX);
 	CU_ASSERT(record.key_size == 4 && memcmp(record.key, "pear", 4) == 0);
 	CU_ASSERT(record.is_tombstone);
-	record = found[next++];
+	record = found[2];
 	CU_ASSERT_EQUAL(record.value_size, 0);
 	CU_ASSERT_FALSE(record.is_tombstone);
 }
@@ -84,7 +83,6 @@ static void test_client_flags_stand_behind_the_value(void)
 {
 	uint8_t *record_at, bytes[FRAME_SIZE];
 	struct record record = item("apple", "red", 1);
-	size_t next = 0;
 	size_t size;
 
 	record.client_flags = 0x01020304;
@@ -94,7 +92,7 @@ static void test_client_flags_stand_behind_the_value(void)
 	CU_ASSERT_EQUAL(record_at[17], 2);
 	CU_ASSERT_EQUAL(memcmp(record_at + SYNC_RECORD_HEADER_SIZE, "applered\1\2\3\4", 12), 0);
 	CU_ASSERT_EQUAL_FATAL(decode(bytes, size, 1), 0);
-	record = found[next++];
+	record = found[0];
 	CU_ASSERT_EQUAL(record.client_flags, 0x01020304);
 	CU_ASSERT(record.value_size == 3 && memcmp(record.value, "red", 3) == 0);
 }
@@ -107,13 +105,12 @@ static void test_marks_travel_with_their_record(void)
 	struct sync_batch_writer writer;
 
 	for (record.marks = 0; record.marks <= ITEM_USE; record.marks++) {
-		size_t next = 0;
 
 		writer = (struct sync_batch_writer){ .bytes = bytes, .size_max = FRAME_SIZE };
 		CU_ASSERT(sync_batch_writer_add(&writer, &record));
 		CU_ASSERT_EQUAL(writer.size, size);
 		CU_ASSERT_EQUAL_FATAL(decode(bytes, size, 1), 0);
-		read = found[next++];
+		read = found[0];
 		CU_ASSERT(read.marks == record.marks && read.value_size == 3);
 	}
 }
@@ -152,6 +149,7 @@ static void test_a_batch_cut_at_any_byte_is_refused(void)
 
 	for (size_t cut = 0; cut < size; cut++)
 		CU_ASSERT_NOT_EQUAL(decode(bytes, cut, 3), 0);
+	CU_ASSERT_NOT_EQUAL(decode(bytes, size, 2), 0);
 }
 
 /* Changes the byte at 'at' of the payload to 'to', and decodes it. */
@@ -166,18 +164,16 @@ static int decode_changed(size_t at, uint8_t to)
 
 static void test_malformed_records_are_refused(void)
 {
-	const size_t first = 0;
-	const size_t second = first + SYNC_RECORD_HEADER_SIZE + 8;
+	const size_t second = SYNC_RECORD_HEADER_SIZE + 8;
 
-	CU_ASSERT_EQUAL(decode_changed(first + 7, 0), -EINVAL);     /* version 0 */
-	CU_ASSERT_EQUAL(decode_changed(first + 14, 0xff), -EINVAL); /* value too long */
-	CU_ASSERT_EQUAL(decode_changed(first + 16, 0), -EINVAL);    /* no key */
-	CU_ASSERT_EQUAL(decode_changed(first + 16, 251), -EINVAL);  /* key too long */
-	CU_ASSERT_EQUAL(decode_changed(first + 17, 4), -EINVAL);    /* unknown flag */
-	CU_ASSERT_EQUAL(decode_changed(first + 17, 2), -EINVAL);    /* no room for client flags */
-	CU_ASSERT_EQUAL(decode_changed(first + 17, 32),
-			-EINVAL); /* no room for extended metadata */
-	CU_ASSERT_EQUAL(decode_changed(first + 17, 1), -EINVAL);    /* a tombstone with a value */
+	CU_ASSERT_EQUAL(decode_changed(7, 0), -EINVAL);     /* version 0 */
+	CU_ASSERT_EQUAL(decode_changed(14, 0xff), -EINVAL); /* value too long */
+	CU_ASSERT_EQUAL(decode_changed(16, 0), -EINVAL);    /* no key */
+	CU_ASSERT_EQUAL(decode_changed(16, 251), -EINVAL);  /* key too long */
+	CU_ASSERT_EQUAL(decode_changed(17, 4), -EINVAL);    /* unknown flag */
+	CU_ASSERT_EQUAL(decode_changed(17, 2), -EINVAL);    /* no room for client flags */
+	CU_ASSERT_EQUAL(decode_changed(17, 32), -EINVAL);   /* no room for extended metadata */
+	CU_ASSERT_EQUAL(decode_changed(17, 1), -EINVAL);    /* a tombstone with a value */
 	CU_ASSERT_EQUAL(decode_changed(second + 13, 1), -EINVAL);   /* a tombstone that expires */
 	CU_ASSERT_EQUAL(decode_changed(second + 17, 0), 0);         /* an item, as good as any */
 }
