@@ -101,10 +101,12 @@ struct resp_rename {
 struct resp_unlocks {
 	/* So many unlocks have not begun yet. */
 	uint32_t left;
-	/* The search for the next unlock starts at this task. It is 0 until the first has begun. */
+	/* This task is the next unlock. */
 	uint32_t next_index;
-	/* This is the transaction's last task that may write. */
-	uint32_t last_write_index;
+	/* The next unlock is due when the batch's 'begun' has passed this task. */
+	uint32_t due_index;
+	/* This was the batch's 'begun' when the latest unlock began. It is 0 before the first. */
+	uint32_t begun_then;
 };
 
 /* The tasks of a transaction, or of a command that is more than one operation, in the order of

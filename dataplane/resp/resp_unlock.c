@@ -7,6 +7,9 @@
 
 /* Giving a key a shorter TTL counts as removing it. */
 #define SHORT_TTL_MS 1000
+/* Replies leave in order, so at most so many reads, whose values may be large, overtake an unlock.
+ */
+#define OVERTAKING_READS_MAX 8u
 
 static bool may_remove(const struct front_host *host, const struct resp_action *action)
 {
@@ -34,52 +37,76 @@ static struct resp_task *find_unlock(const struct front_host *host, struct resp_
 	return unlock;
 }
 
+static bool keeps_order(const struct resp_session *session)
+{
+	return session->front.key_queue_mask == 0;
+}
+
+/* Advances to the next unlock, which must exist. It is never due ahead of its own place. */
+static void seek_unlock(struct resp_batch *batch)
+{
+	struct resp_unlocks *unlocks = &batch->unlocks;
+
+	do
+		unlocks->next_index++;
+	while (!batch->tasks[unlocks->next_index].is_unlock);
+	unlocks->due_index = RTE_MAX(unlocks->due_index, unlocks->next_index);
+}
+
+/* Lets the unlocks wait also for the writes that follow the first of them. */
+static void await_later_writes(struct resp_batch *batch)
+{
+	uint32_t read_count = 0;
+
+	for (uint32_t i = batch->unlocks.next_index;
+	     i < batch->count && read_count <= OVERTAKING_READS_MAX; i++) {
+		if (!batch->tasks[i].key.at)
+			continue;
+		if (resp_action_is_read(&batch->tasks[i].action))
+			read_count++;
+		else
+			batch->unlocks.due_index = i;
+	}
+}
+
 void resp_unlock_plan(const struct resp_session *session)
 {
-	const bool keeps_order = session->front.key_queue_mask == 0;
 	struct resp_batch *batch = session->batch;
 
 	for (uint32_t i = 0; i < batch->count; i++) {
 		struct resp_task *task = &batch->tasks[i], *unlock;
 
-		if (!task->key.at)
+		if (!task->key.at || task->follows)
 			continue;
-		if (!resp_action_is_read(&task->action))
-			batch->unlocks.last_write_index = i;
-		unlock = task->follows ? NULL : find_unlock(session->front.host, task);
-		/* With tcp.order: connection, keys run in the order of their first tasks. That order
-		 * is kept as long as it runs no unlock ahead of its place.
-		 */
-		if (!unlock || (keeps_order && unlock == task && batch->unlocks.left == 0))
+		unlock = find_unlock(session->front.host, task);
+		if (!unlock)
 			continue;
 		task->is_deferred = unlock->is_unlock = true;
 		unlock->first_index = i;
 		batch->unlocks.left++;
 	}
-}
-
-static uint32_t find_next_index(const struct resp_batch *batch)
-{
-	uint32_t index = batch->unlocks.next_index;
-
-	while (!batch->tasks[index].is_unlock)
-		index++;
-	return index;
+	if (batch->unlocks.left == 0)
+		return;
+	seek_unlock(batch);
+	if (!keeps_order(session))
+		await_later_writes(batch);
 }
 
 struct resp_task *resp_unlock_next(const struct resp_session *session)
 {
 	struct resp_batch *batch = session->batch;
-	const bool must_wait =
-		batch->unlocks.next_index == 0 || batch->unlocks.left <= RESP_UNLOCKS_IN_TURN;
+	const bool must_wait = batch->begun > batch->unlocks.begun_then ||
+			       batch->unlocks.left <= RESP_UNLOCKS_IN_TURN;
 
-	if (must_wait && session->front.first)
+	/* On an ordered connection, the session's only key queue makes the unlock wait. */
+	if (must_wait && !keeps_order(session) && session->front.first)
 		return NULL;
-	return &batch->tasks[batch->tasks[find_next_index(batch)].first_index];
+	return &batch->tasks[batch->tasks[batch->unlocks.next_index].first_index];
 }
 
 void resp_unlock_note_begun(struct resp_batch *batch)
 {
-	batch->unlocks.next_index = find_next_index(batch) + 1;
-	batch->unlocks.left--;
+	batch->unlocks.begun_then = batch->begun;
+	if (--batch->unlocks.left > 0)
+		seek_unlock(batch);
 }

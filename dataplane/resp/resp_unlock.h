@@ -8,6 +8,9 @@
  * last RESP_UNLOCKS_IN_TURN unlocks run one after the other. Earlier ones run together, so that a
  * thousand deletes do not take a thousand round trips.
  *
+ * In two cases, an unlock waits only for the tasks before it: with tcp.order: connection, and if
+ * the replies of many reads would pile up behind its own.
+ *
  * It runs on the thread that serves the connection.
  */
 #ifndef DATAPLANE_RESP_RESP_UNLOCK_H
@@ -21,10 +24,10 @@
  */
 void resp_unlock_plan(const struct resp_session *session);
 
-/* Returns whether an unlock is the next to get a reply slot, because all other writes have one. */
+/* Returns whether an unlock is the next to get a reply slot. */
 static inline bool resp_unlock_is_next(const struct resp_batch *batch)
 {
-	return batch->unlocks.left > 0 && batch->begun > batch->unlocks.last_write_index;
+	return batch->unlocks.left > 0 && batch->begun > batch->unlocks.due_index;
 }
 
 /* Returns the first task on the key of the next unlock, or NULL while that has to wait. */

@@ -69,11 +69,47 @@ static void an_unlock_waits_also_for_later_writes(void)
 static void an_ordered_connection_keeps_its_order(void)
 {
 	finish(begin_stuck("SET lock 1", "DEL k\nSET lock 2 PX 1", true), "*2 :0 +OK");
+	finish(begin_stuck("SET lock 1", "HSET k f 1\nHDEL k g\nSET lock 2 PX 1", true),
+	       "*3 :1 :0 +OK");
 }
 
-static void a_client_that_leaves_still_frees_its_lock(void)
+static void an_unlock_among_many_reads_waits_for_the_writes_before_it(void)
 {
-	struct story *story = begin_stuck("SET lock 1", "SET k 1\nDEL lock", false);
+	finish(begin_stuck("SET lock 1",
+			   "DEL x\nMGET y y y y y y y y y\nSET k 1\nDEL lock a b c d e f",
+			   false),
+	       "$-1 +OK :1");
+}
+
+static void an_unlock_holds_up_no_long_reply(void)
+{
+	struct story *story = begin(2, 1);
+	const int count = 38, size = 100000;
+	uint64_t peak_size = 0;
+	const char *replies;
+
+	story->host.large_size_max = 400000;
+	settings_of(story)->allows_several_keys = true;
+	for (int i = 0; i < count; i++)
+		check(story, set_large((char[]){ (char)('0' + i), 0 }, size), "+OK ");
+	check(story, "MULTI\nDEL a\n", "+OK +QUEUED ");
+	for (int i = 0; i < count; i++)
+		check(story, text("GET %c\n", '0' + i), "+QUEUED ");
+	give_text(story, "SET k 1\nEXEC\n");
+	for (int i = 0; i < 2000; i++) {
+		turn(story);
+		peak_size = RTE_MAX(peak_size, story->host.large_size);
+	}
+	CU_ASSERT(peak_size < 4 * story->host.large_size_max);
+	replies = replies_to(story, "");
+	CU_ASSERT(is_like(replies, "+QUEUED *40 :0 ~7 +OK "));
+	CU_ASSERT(strlen(replies) > (size_t)(count * size));
+	end(story);
+}
+
+static void leave_during(const char *commands)
+{
+	struct story *story = begin_stuck("SET lock 1", commands, false);
 	const uint64_t version = version_of_lock(story);
 
 	story->front.has_left = true;
@@ -86,6 +122,12 @@ static void a_client_that_leaves_still_frees_its_lock(void)
 	}
 	CU_ASSERT(version_of_lock(story) > version);
 	end(story);
+}
+
+static void a_client_that_leaves_still_frees_its_lock(void)
+{
+	leave_during("SET k 1\nDEL lock");
+	leave_during("HSET k f 1\n" SCRIPT "lock");
 }
 
 static void many_deletes_take_few_round_trips(void)
@@ -108,6 +150,8 @@ int main(void)
 		UNIT_TEST(each_kind_of_unlock_waits_for_the_write),
 		UNIT_TEST(an_unlock_waits_also_for_later_writes),
 		UNIT_TEST(an_ordered_connection_keeps_its_order),
+		UNIT_TEST(an_unlock_among_many_reads_waits_for_the_writes_before_it),
+		UNIT_TEST(an_unlock_holds_up_no_long_reply),
 		UNIT_TEST(a_client_that_leaves_still_frees_its_lock),
 		UNIT_TEST(many_deletes_take_few_round_trips),
 		{ NULL, NULL },
