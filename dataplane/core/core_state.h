@@ -322,6 +322,8 @@ struct core {
 	uint64_t steady_ms;
 	/* The last gap in the core's time was at this value of 'steady_ms'. */
 	uint64_t last_gap_ms;
+	/* The watch for gaps has last seen this value of 'now_ms'. */
+	uint64_t watched_ms;
 
 	struct core_guest guest;
 	struct core_parking parking;

@@ -5,15 +5,27 @@
  */
 #include "dataplane/core/core_time.h"
 
+/* The two clocks ask the kernel at different times, so either may show a jump first. */
+static bool has_monotonic_gap(const struct core *core)
+{
+	return core->now_ms > core->watched_ms + CORE_CLOCK_GAP_MS;
+}
+
+uint64_t core_time_since_gap_ms(const struct core *core)
+{
+	return has_monotonic_gap(core) ? 0 : core->steady_ms - core->last_gap_ms;
+}
+
 void core_time_advance_raw(struct core *core, uint64_t raw_ms)
 {
 	const uint64_t passed_ms = raw_ms - core->raw_ms;
 
 	if (passed_ms <= CORE_CLOCK_GAP_MS)
 		core->steady_ms += passed_ms;
-	else
+	if (passed_ms > CORE_CLOCK_GAP_MS || has_monotonic_gap(core))
 		core->last_gap_ms = core->steady_ms;
 	core->raw_ms = raw_ms;
+	core->watched_ms = core->now_ms;
 }
 
 void core_time_read_raw(struct core *core, uint64_t tsc)

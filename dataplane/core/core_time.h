@@ -85,6 +85,9 @@ static inline uint64_t core_time_calendar_ms(const struct core *core)
  */
 void core_time_advance_raw(struct core *core, uint64_t raw_ms);
 
+/* Returns for how long neither of the core's clocks has shown a gap. */
+uint64_t core_time_since_gap_ms(const struct core *core);
+
 /* Reads the raw clock at the time stamp 'tsc', and notes for how long that reading holds. */
 void core_time_read_raw(struct core *core, uint64_t tsc);
 

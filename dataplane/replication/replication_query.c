@@ -6,6 +6,7 @@
  */
 #include "dataplane/replication/replication_query.h"
 
+#include "dataplane/core/core_time.h"
 #include "dataplane/core/request_reply.h"
 #include "dataplane/replication/replication_send.h"
 #include "dataplane/replication/replication_wait.h"
@@ -204,7 +205,7 @@ void replication_query_answer(struct core *core, struct request *request, uint32
 		return;
 	}
 	/* A jump of the clock may have expired the replay window with this node's own answer. */
-	reach_ms = RTE_MIN(reach_ms, core->steady_ms - core->last_gap_ms);
+	reach_ms = RTE_MIN(reach_ms, core_time_since_gap_ms(core));
 	switch (replay_begin(core->replay, query.session_id, query.token, query.sequence,
 			     core->now_ms, &dedup_slot)) {
 	case REPLAY_NEW:

@@ -154,6 +154,7 @@ static void create_core(struct unit_node *node, const struct unit_node_options *
 	require(replay_table_create(&parts.replay, &replay) == 0, "no replay windows");
 	require(core_create(&node->cores[i], &parts) == 0, "no core");
 	node->cores[i]->now_ms = node->cores[i]->raw_ms = node->cores[i]->steady_ms = START_MS;
+	node->cores[i]->watched_ms = START_MS;
 	node->cores[i]->route = node->route;
 }
 

@@ -156,6 +156,8 @@ static void a_jump_of_the_clock_adds_nothing_to_the_known_time(void)
 {
 	CU_ASSERT_EQUAL(find_reach_ms(0, 0), 3000);
 	CU_ASSERT_EQUAL(find_reach_ms(6000, 6000), 100);
+	/* The raw clock may show the jump later than the monotonic one. */
+	CU_ASSERT_EQUAL(find_reach_ms(6000, 0), 100);
 }
 
 static bool would_backup_execute_late_write(void)
