@@ -76,8 +76,7 @@ static void an_ordered_connection_keeps_its_order(void)
 static void an_unlock_among_many_reads_waits_for_the_writes_before_it(void)
 {
 	finish(begin_stuck("SET lock 1",
-			   "DEL x\nMGET y y y y y y y y y\nSET k 1\nDEL lock a b c d e f",
-			   false),
+			   "DEL x\nMGET y y y y y y y y y\nSET k 1\nDEL lock a b c d e f", false),
 	       "$-1 +OK :1");
 }
 
