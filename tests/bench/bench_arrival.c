@@ -11,6 +11,7 @@
 #include <sys/resource.h>
 #include <time.h>
 
+#include "dataplane/core/core_state.h"
 #include "dataplane/wire/wire_format.h"
 #include "storage/prng.h"
 #include "tests/bench/bench_median.h"
@@ -20,6 +21,7 @@
 #define REQUESTS_PER_PEAK 4096u
 #define PEAK_BURSTS 9u
 #define REQUESTS_BEFORE 400000u
+#define RESIZE_MS_MAX 200000u
 #define WAIT_US_MAX 4000000u
 /* After a longer turn the kernel is asked whether the thread has lost its CPU. */
 #define TURN_US_USUAL 30
@@ -142,6 +144,26 @@ static uint32_t serve(struct queue *queue, uint64_t count)
 	return p99_us;
 }
 
+/* Lets time pass until the index has two tables, and returns the p99 until it has one again. */
+static uint32_t serve_while_resizing(struct queue *queue)
+{
+	for (uint32_t ms = 0; queue->calls->has_arrived(&queue->node); ms++) {
+		if (ms == RESIZE_MS_MAX)
+			bench_fail("the index keeps its size");
+		queue->calls->pass_time(&queue->node);
+		queue->calls->turn_beside_move(&queue->node, NULL, 0, rte_rdtsc());
+	}
+	return serve(queue, 1);
+}
+
+/* The index grows for items that never come, and so shrinks again with the same entries. */
+static void print_resizing(struct queue *queue, uint64_t keys)
+{
+	shard_expect(queue->node.core->shard, room_need_of(4 * keys, keys));
+	printf(", \"p99_growing_us\": %u", serve_while_resizing(queue));
+	printf(", \"p99_shrinking_us\": %u", serve_while_resizing(queue));
+}
+
 void bench_arrival_print(const struct bench_node_calls *calls, const char *name, uint64_t keys)
 {
 	char twin_name[10];
@@ -157,5 +179,8 @@ void bench_arrival_print(const struct bench_node_calls *calls, const char *name,
 	printf("\"%s\": {\"p99_before_us\": %u", name, serve(&queue, REQUESTS_BEFORE));
 	calls->begin_arrival(&queue.node);
 	printf(", \"p99_during_us\": %u", serve(&queue, 1));
-	printf(", \"keys_per_s\": %.0f}", (double)keys * 1e6 / queue.now);
+	printf(", \"keys_per_s\": %.0f", (double)keys * 1e6 / queue.now);
+	if (calls == &bench_node_calls)
+		print_resizing(&queue, keys);
+	printf("}");
 }
