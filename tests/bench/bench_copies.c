@@ -17,22 +17,13 @@
 #include <urcu-qsbr.h>
 #include <valgrind/callgrind.h>
 
+#include "dataplane/replication/replication_core.h"
 #include "dataplane/worker/core_loop.h"
 #include "storage/prng.h"
 #include "tests/bench/bench_median.h"
 #include "tests/unit/unit_node.h"
 #include "tests/unit/unit_require.h"
-
-#ifdef BENCH_OF_RELEASE
-#include "dataplane/replication/copy_core.h"
-#define replication_core_prepare copy_core_prepare
-#define replication_core_housekeeping copy_core_housekeeping
-#define instance life
-#define peer_instance peer_life
-#else
-#include "dataplane/replication/replication_core.h"
 #include "tests/unit/unit_session.h"
-#endif
 
 #define PARTITIONS 16u
 #define SESSIONS 32u
