@@ -3,7 +3,7 @@
 const { isDeepStrictEqual } = require("util");
 
 const [servers, job] = process.argv.slice(2);
-const url = `redis://${servers}`;
+const url = `rediss://${process.env.LOGIN}:${process.env.SECRET}@${servers}`;
 const nodeRedis = () => require("redis").createClient({ url }).on("error", () => {}).connect();
 const ioredis = () => new (require("ioredis"))(url).on("error", () => {});
 const failover = { failover: true, logger: { log() {} } };

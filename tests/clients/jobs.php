@@ -10,6 +10,7 @@ use Symfony\Component\Cache\Adapter;
 
 [, $server, $job] = $argv;
 [$host, $port] = explode(":", $server);
+$login = http_build_query(["auth" => [getenv("LOGIN"), getenv("SECRET")]]);
 set_error_handler(fn($number, $message) => error_reporting() & $number & ~E_DEPRECATED ? throw new ErrorException($message) : true);
 
 // Some libraries report a broken connection as a miss.
@@ -75,7 +76,7 @@ function laravel_throttle($key, $redis)
 
 function redis_store($host, $port)
 {
-    $at = ["host" => $host, "port" => $port];
+    $at = ["host" => "tls://$host", "port" => $port, "password" => [getenv("LOGIN"), getenv("SECRET")]];
     $manager = new Illuminate\Redis\RedisManager(null, "phpredis", ["default" => $at + ["database" => 0], "cache" => $at + ["database" => 1]]);
     return (new Cache\RedisStore($manager, "laravel", "cache"))->setLockConnection("default");
 }
@@ -83,9 +84,9 @@ function redis_store($host, $port)
 while ($key = trim(fgets(STDIN))) {
     try {
         match ($job) {
-            "php_sessions" => sessions($key, "redis", "tcp://$server"),
-            "php_locked_sessions" => sessions($key, "redis", "tcp://$server", 1),
-            "symfony" => symfony(new Adapter\RedisAdapter(Adapter\RedisAdapter::createConnection("redis://$server"), $key), true),
+            "php_sessions" => sessions($key, "redis", "tls://$server?$login"),
+            "php_locked_sessions" => sessions($key, "redis", "tls://$server?$login", 1),
+            "symfony" => symfony(new Adapter\RedisAdapter(Adapter\RedisAdapter::createConnection("rediss://$server?$login"), $key), true),
             "laravel" => laravel($key, redis_store($host, $port)),
             "laravel_throttle" => laravel_throttle($key, redis_store($host, $port)->lockConnection()),
             "memcached_sessions" => sessions($key, "memcached", $server),

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """jobs.py SERVERS JOB: Python's libraries, as drive.py runs them. SERVERS is HOST:PORT, or several with commas."""
 import functools
+import os
 import sys
 from typing import Any
 
@@ -10,8 +11,9 @@ from django.conf import settings  # type: ignore[import]
 from django.core.cache import caches  # type: ignore[import]
 
 SERVERS, JOB = sys.argv[1:]
+URL = f"rediss://{os.environ.get('LOGIN')}:{os.environ.get('SECRET')}@{SERVERS}"
 settings.configure(CACHES={
-    "django_redis": {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": f"redis://{SERVERS}/2"},
+    "django_redis": {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": f"{URL}/2"},
     "django_pymemcache": {"BACKEND": "django.core.cache.backends.memcached.PyMemcacheCache", "LOCATION": SERVERS},
     "django_pylibmc": {"BACKEND": "django.core.cache.backends.memcached.PyLibMCCache", "LOCATION": SERVERS},
 })
@@ -26,7 +28,7 @@ def same(found: object, expected: object) -> None:
 @functools.cache
 def client() -> Any:
     if JOB == "redis_py":
-        return redis.Redis.from_url(f"redis://{SERVERS}")
+        return redis.Redis.from_url(URL)
     return bmemcached.Client(SERVERS) if JOB == "bmemcached" else caches[JOB]
 
 

@@ -9,7 +9,7 @@ require "rack/attack"
 SERVERS, JOB = ARGV
 Wrong = Class.new(StandardError)
 Dalli.logger = Logger.new(nil)
-CACHE = JOB == "dalli" ? Dalli::Client.new(SERVERS) : ActiveSupport::Cache.lookup_store(:redis_cache_store, url: "redis://#{SERVERS}/3")
+CACHE = JOB == "dalli" ? Dalli::Client.new(SERVERS) : ActiveSupport::Cache.lookup_store(:redis_cache_store, url: "rediss://#{ENV["LOGIN"]}:#{ENV["SECRET"]}@#{SERVERS}/3")
 Rack::Attack.cache.store = CACHE
 Rack::Attack.throttle("pages", limit: 3, period: 10**9, &:path)
 

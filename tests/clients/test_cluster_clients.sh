@@ -2,14 +2,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Redis' cluster clients with their defaults, while nodes join, stop and die. Each case prints the failed rounds of each client and event.
 # One case runs them against Debian's Redis, or against the program REDIS_SERVER, for the table in docs/internals/tcp-ports.md.
-. "$(dirname "$0")/../integration/lib.sh"
-# shellcheck source=tests/integration/resp_lib.sh
-. "$TOP/tests/integration/resp_lib.sh"
+# shellcheck source=tests/clients/clients_lib.sh
+. "$(dirname "$0")/clients_lib.sh"
 
-export NODE_PATH=$BUILD/clients/node_modules
 JOBS=$TOP/tests/clients/cluster
 CLIENTS=()
-OPTIONS=()
 
 # start_job NAME COMMAND...
 start_job() {
@@ -47,26 +44,8 @@ count() {
 
 # ---- Godwit ----
 
-# member NUMBER
-member() {
-	socket_node "$1" --set cluster.copies=2 --set data.workers=1 --set cluster.expect=3 \
-		--set cluster.join=127.0.0.1:7800,127.0.0.2:7800,127.0.0.3:7800 --set "resp.cluster_${CA:+tls_}listen=127.0.0.$1:7379" "${OPTIONS[@]}"
-}
-
-# join NUMBER...: starts these nodes, and waits until they have their shares.
-join() {
-	local number
-	for number; do
-		member "$number"
-	done
-	for number; do
-		wait_until 60 has_share "n$number"
-	done
-	wait_until 60 is_safe
-}
-
 forwards() {
-	in_net a curl -s ${CA:+-u "app:$SECRET"} http://127.0.0.{1,2,3,4}:7780/metrics | grep ^godwit_forwards_sent_total
+	metrics_of 1 2 3 4 | grep ^godwit_forwards_sent_total
 }
 
 # A node that forwards has a client with an old map.
@@ -92,7 +71,7 @@ first_node() {
 
 # ask_other_than NUMBER: godwitctl asks another node from now on.
 ask_other_than() {
-	export GODWIT_ADMIN=127.0.0.$(($1 % 4 + 1)):7780
+	export GODWIT_ADMIN=127.0.0.$(($1 % 4 + 1)):7781
 }
 
 is_without() {
@@ -105,11 +84,12 @@ kill_member() {
 	wait_until 60 is_without "$1"
 }
 
+# go_through_events PORT
 go_through_events() {
 	local number
 	prefer_this_case
 	join 1 2 3
-	start_jobs 127.0.0.1:7379,127.0.0.2:7379,127.0.0.3:7379
+	start_jobs "127.0.0.1:$1,127.0.0.2:$1,127.0.0.3:$1"
 	survive start =0
 	join 4
 	survive join =0
@@ -132,24 +112,22 @@ go_through_events() {
 }
 
 test_cluster_clients_work_through_a_join_a_stop_and_a_kill() {
-	net_create a
-	go_through_events
+	init_files --store
+	open_in_clear resp.cluster_listen 7379
+	go_through_events 7379
 }
 
 test_they_do_so_with_tls_and_a_login() {
-	net_create a
-	"$GODWITCTL" secure init "$WORK/secrets" 127.0.0.{1,2,3,4} >"$WORK/output"
-	SECRET=$("$GODWITCTL" user add "$WORK/secrets/users" app write app: 2>"$WORK/output")
-	export CA=$WORK/secrets/ca.pem LOGIN=app SECRET GODWIT_TOKEN_FILE=$WORK/secrets/admin.secret
-	OPTIONS=(--set tls.certificate_file="$WORK/secrets/node.pem" --set tls.key_file="$WORK/secrets/node.key" --set users.file="$WORK/secrets/users")
-	go_through_events
+	init_files --store
+	SECRET=$("$GODWITCTL" user add "$WORK/secrets/users" web write app: 2>"$WORK/output") LOGIN=web
+	go_through_events 7380
 }
 
 # The client has no time-outs, and is never made anew.
 test_a_php_worker_outlives_the_restart_of_a_node() {
-	net_create a
+	init_files --store
 	join 1 2 3
-	SEEDS=127.0.0.1:7379 start_job php-redis php "$JOBS.php" plain
+	SEEDS=127.0.0.1:7380 start_job php-redis php "$JOBS.php" plain
 	count start
 	node_stop a/2
 	count stop

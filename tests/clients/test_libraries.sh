@@ -1,11 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Client libraries from Debian and npm, with the settings that docs/reference/resp.md and docs/reference/memcached.md give. `make clients-test` installs them.
-. "$(dirname "$0")/../integration/lib.sh"
-# shellcheck source=tests/integration/resp_lib.sh
-. "$TOP/tests/integration/resp_lib.sh"
+# shellcheck source=tests/clients/clients_lib.sh
+. "$(dirname "$0")/clients_lib.sh"
 
-export NODE_PATH=$BUILD/clients/node_modules
 STARTED=()
 
 # start_jobs ERRORS SERVERS py|php|rb|js JOB...
@@ -30,26 +28,36 @@ start_redis_jobs() {
 # start_balancer PORT: HAProxy at 127.0.0.1:16000, with the configuration of the manual.
 start_balancer() {
 	sed -n '/^    listen godwit/,/^$/p' "$TOP/docs/reference/resp.md" |
-		sed "s/bind .*/bind 127.0.0.1:16000/; s/10\.0\.0\./127.0.0./; s/:6379/:$1/" >"$WORK/haproxy.cfg"
+		sed "s/bind .*/bind 127.0.0.1:16000/; s/10\.0\.0\./127.0.0./; s/:6380/:$1/; s,/etc/haproxy,$WORK/secrets," >"$WORK/haproxy.cfg"
 	start_server haproxy 16000 /usr/sbin/haproxy -n 500 -f "$WORK/haproxy.cfg"
 }
 
+# Two workers serve the clients, but n2 has a thread for them.
+form_of_two_kinds() {
+	PRODUCTION_OPTIONS+=(--set data.workers=2)
+	member 2 --set tcp.threads=1
+	join 1 3
+}
+
 test_libraries_for_redis_work_on_one_node() {
-	net_create a
-	resp_node 1 --set storage.mode=cache
-	start_redis_jobs 127.0.0.1:6379
+	init_files --cache
+	member 1 --set cluster.expect=1 --set cluster.join=127.0.0.1:7800
+	wait_until 60 has_share n1
+	start_redis_jobs 127.0.0.1:6380
 	stop_clients "${STARTED[@]}"
-	start_server exporter 9121 prometheus-redis-exporter -redis.addr 127.0.0.1:6379 -web.listen-address 127.0.0.1:9121
+	start_server exporter 9121 prometheus-redis-exporter -redis.addr rediss://127.0.0.1:6380 -redis.user "$LOGIN" -redis.password "$SECRET" \
+		-tls-ca-cert-file "$CA" -web.listen-address 127.0.0.1:9121
 	expect_match "the exporter" "$(in_net a curl -s http://127.0.0.1:9121/metrics)" 'redis_keyspace_hits_total [1-9].*redis_up 1'
 }
 
 test_libraries_for_redis_work_through_moves_and_a_death() {
-	resp_cluster --set resp.several_keys=on
-	start_balancer 6379
+	init_files --store
+	form_of_two_kinds
+	start_balancer 6380
 	start_redis_jobs 127.0.0.1:16000
 	move_and_kill "${STARTED[@]}"
 	expect_equal "commands that failed at n1" "$(counter a resp_unanswered)" 0
-	expect_match "and at n2" "$(in_net a curl -s http://127.0.0.2:7780/metrics)" 'godwit_resp_unanswered_total 0'
+	expect_match "and at n2" "$(metrics_of 2)" 'godwit_resp_unanswered_total 0'
 }
 
 # With default options, php-redis 5 gets each of these refusals from the command that it queues. After such a refusal its exec() waits for its
@@ -67,10 +75,12 @@ test_marked_errors_tell_php_at_once_that_its_exec_has_failed() {
 	expect_match "results" "$(in_net a php "$TOP/tests/clients/refusals.php" 2>&1)" '^CROSSSLOT (.false,true. ){4}$'
 }
 
-# A library with a list of servers takes some failures before it skips a dead one.
+# A library with a list of servers takes some failures before it skips a dead one. Most of these libraries have no TLS.
 test_libraries_for_memcached_go_on_after_a_death() {
 	local list=127.0.0.1:11211,127.0.0.2:11211,127.0.0.3:11211
-	resp_cluster
+	init_files --store
+	open_in_clear memcached.listen 11211
+	form_of_two_kinds
 	start_balancer 11211
 	start_jobs 50 $list rb dalli
 	start_jobs 50 $list py django_pymemcache

@@ -18,6 +18,7 @@
 # shellcheck source=tests/integration/backup_lib.sh
 . "$(dirname "$0")/backup_lib.sh"
 
+PRODUCTION_SUBJECT=
 FAULT_S=7
 KEPT_COUNT=1000
 MEMBERS=(a b c)
@@ -129,6 +130,7 @@ procedure_stop() {
 
 # No snapshot makes up for a stop that ends too early.
 procedure_stop_without_disks() {
+	PRODUCTION_SUBJECT=storage.snapshot
 	PRODUCTION_OPTIONS+=(--set storage.snapshot=none)
 	procedure_stop
 }

@@ -14,6 +14,8 @@
 # shellcheck source=tests/integration/production_lib.sh
 . "$(dirname "$0")/production_lib.sh"
 
+PRODUCTION_SUBJECT=
+
 test_redis_clients_reach_an_owner_of_the_last_release() {
 	use_release "$LAST_RELEASE"
 	net_create a
@@ -30,7 +32,7 @@ expect_program() {
 	[ "/proc/$(node_pid "$1")/exe" -ef "$2" ] || fail "$1 does not run $2"
 }
 
-# old_cluster [ARGUMENT...]: starts the cluster of docs/production.md with the last release, and stores values of all sizes.
+# old_cluster [ARGUMENT...]: starts the cluster of docs/production.md with the last release and the files of its init, and stores values of all sizes.
 old_cluster() {
 	local node
 	use_release "$LAST_RELEASE"
@@ -80,6 +82,7 @@ rolling_upgrade() {
 }
 
 test_a_rolling_upgrade_with_one_copy_loses_nothing() {
+	PRODUCTION_SUBJECT="cluster.copies storage.snapshot"
 	rolling_upgrade --set cluster.copies=1 --set storage.snapshot=none
 }
 
@@ -89,6 +92,7 @@ test_a_rolling_upgrade_with_two_copies_loses_nothing() {
 
 # In the end one node goes back, so the last release has to read the files of this one.
 test_a_rolling_upgrade_with_three_copies_and_disks_loses_nothing() {
+	PRODUCTION_SUBJECT=cluster.copies
 	rolling_upgrade --set cluster.copies=3
 	node_stop c
 	GODWITD=$OLD_GODWITD production_start c
