@@ -11,17 +11,16 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+from benchmark.pair import RESP_PORT, TESTS
 from benchmark.process import Failed, output_of, wait_until
 from benchmark.production import show
 from benchmark.production_rig import System, godwit, network
 from benchmark.run import Run
-from benchmark.secure import tls_options
 
-CLIENTS = pathlib.Path(__file__).resolve().parents[2] / "tests" / "integration"
 SECONDS = 2  # after the last careless client has connected
 LIMIT = "1G"  # of the chart's default pod
 P99_MS_MAX, P99_FACTOR_MAX = 50, 10
-STORM_CLIENTS, ATTEMPTS_MAX, TLS_PORT = 2000, 1.5, 6380
+STORM_CLIENTS, ATTEMPTS_MAX = 2000, 1.5
 # The kinds of tests/integration/careless.py. Each runs with this number of clients, and with ten times as many.
 ROWS = {
     "stop reading": ("stalled", 300),
@@ -56,7 +55,7 @@ def memory_limit(number: int) -> Iterator[list[str]]:
 
 
 def result_of(program: str, *arguments: object) -> dict[str, Any]:
-    found: dict[str, Any] = json.loads(output_of([sys.executable, "-B", str(CLIENTS / program), *map(str, arguments)]))
+    found: dict[str, Any] = json.loads(output_of([sys.executable, "-B", str(TESTS / program), *map(str, arguments)]))
     return found
 
 
@@ -66,10 +65,10 @@ def is_idle(system: System) -> bool:
     return system.cpu_us() - before < 20_000
 
 
-def measure_row(run: Run, system: System, files: pathlib.Path, title: str, count: int) -> dict[str, Any]:
+def measure_row(run: Run, system: System, title: str, count: int) -> dict[str, Any]:
     name, kind = (f"{title}: {count}", ROWS[title][0]) if count else (title, "idle")
     wait_until("the end of the last row's work", lambda: is_idle(system))
-    found = result_of("careless.py", kind, count, run.seconds_given or SECONDS, system.hosts[0], files)
+    found = result_of("careless.py", kind, count, run.seconds_given or SECONDS, system.hosts[0], system.files)
     found["count"] = count
     status = pathlib.Path(f"/proc/{system.servers[0].process.pid}/status").read_text(encoding="utf-8")
     found["peak_mib"] = int(status.partition("VmHWM:")[2].split()[0]) // 1024
@@ -81,19 +80,15 @@ def measure_row(run: Run, system: System, files: pathlib.Path, title: str, count
 
 def measure_careless(run: Run) -> None:
     run.need_network()
-    with run.folder() as folder, network(), contextlib.ExitStack() as stack:
-        files = folder / "secure"
-        output_of([str(run.build / "godwitctl"), "secure", "init", str(files), "127.1.3.1"])
-        options: dict[str, object] = {**tls_options(files), "node.memory_max": "auto", "resp.tls_listen": f"{{host}}:{TLS_PORT}",
-                                      "memcached.tls_listen": "{host}:11212", "admin.tls_listen": "{host}:7781",
-                                      "users.file": files / "users", "data.clear": "refuse"}
+    with network(), contextlib.ExitStack() as stack:
+        options = {"node.memory_max": "auto"}
         system = stack.enter_context(godwit(run, 3, options, [stack.enter_context(memory_limit(number)) for number in range(3)]))
         show("milliseconds beside clients that", "at once", "small: p99", "longest", "HTTP: p99", "100 KB: p99", "failed", "peak MiB")
-        rows = {"alone": measure_row(run, system, files, "alone", 0)}
+        rows = {"alone": measure_row(run, system, "alone", 0)}
         for title, (_, usual) in ROWS.items():
             for count in usual, 10 * usual:
-                rows[f"{title}: {count}"] = measure_row(run, system, files, title, count)
-        storm = result_of("tls_storm.py", STORM_CLIENTS, system.hosts[0], TLS_PORT, files)
+                rows[f"{title}: {count}"] = measure_row(run, system, title, count)
+        storm = result_of("tls_storm.py", STORM_CLIENTS, system.hosts[0], RESP_PORT, system.files)
     print(f"{storm['served']} of {STORM_CLIENTS} TLS clients were served in {storm['seconds']:.1f} s, with {storm['attempts']} attempts")
     aims_ms = {client: max(P99_MS_MAX, P99_FACTOR_MAX * rows["alone"][client]["p99_ms"]) for client in ("small", "http")}
     missed = [name for name, row in rows.items()

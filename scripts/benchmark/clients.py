@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """memcached's protocols over TCP: a node and memcached take turns under the same load, each with one thread on the same CPU.
 
-The load comes from libmemcached's memcaslap. That cannot pipeline, so pipelines come from tests/bench/memcached_load.c. Operations are
+The load comes from libmemcached's memcaslap. That cannot pipeline, so pipelines come from tests/bench/tcp_load. Operations are
 counted by the server's own `stats`, over the same time as the CPU time of all its threads.
 """
 import contextlib
@@ -13,7 +13,7 @@ import time
 from collections.abc import Iterator
 
 from benchmark.kernel import TCP, Kernel, kernel
-from benchmark.process import Failed, Server, cpu_ns, output_of
+from benchmark.process import Failed, Server, cpu_ns
 from benchmark.run import KEY_SIZE, VALUE_SIZE, Run
 from benchmark.servers import MEMCACHED_PORT, godwitd, is_listening, memcached
 
@@ -62,9 +62,9 @@ def generator(bench: Kernel, load: Load) -> Iterator[None]:
     if load.depth == 1 and load.protocol != "resp":
         argv = [*bench.on_generator, *memcaslap(bench, load, seconds)]
     else:
-        way = "tcp" if load.protocol == "text" else load.protocol
-        output_of(bench.memcached_load(way, "set", 16, CONNECTIONS, KEYS, 0))
-        argv = bench.memcached_load(way, "get-each" if load.command == "get" else "set", load.depth, CONNECTIONS, KEYS, seconds)
+        bench.fill(protocol=load.protocol, keys=KEYS)
+        writes = 100 if load.command == "set" else 0
+        argv = [*bench.tcp_load(protocol=load.protocol, keys=KEYS, clients=CONNECTIONS, depth=load.depth, writes=writes), str(seconds)]
     before = operations_done(load)
     with Server(bench.folder / "generator.log", argv, lambda _: operations_done(load) > before + KEYS // 10) as asker:
         yield

@@ -145,7 +145,7 @@ def copy_round(rounds: GodwitRounds, is_busy: bool) -> Figures:
 
 
 def new_copy(run: Run) -> Figures:
-    rig = rig_of(run)
+    rig = rig_of(run, has_disks=False)
     found: Figures = {}
     for us in ROUND_TRIPS_US:
         with rig.memif(data_of(run, "v100"), "set=1", round_trip_us=us) as rounds:

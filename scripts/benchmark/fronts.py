@@ -6,7 +6,6 @@ All servers listen at the port that the generator knows, whatever their protocol
 import collections
 import contextlib
 import dataclasses
-import json
 import shutil
 import statistics
 import time
@@ -64,11 +63,9 @@ def cluster(bench: Kernel, nodes: int, workers: int) -> Iterator[None]:
 
 def one_connection(bench: Kernel, name: str, ratios: Ratios) -> None:
     """Notes sets a second, times gets a second."""
-    def rate(command: str, seconds: float) -> float:
-        return float(json.loads(output_of(bench.memcached_load("resp", command, IN_FLIGHT, 1, KEYS, seconds)))["ops_per_s"])
-    rate("set", 0)
+    bench.fill(keys=KEYS)
     for _ in range(bench.run.rounds):
-        gets, sets = rate("get-each", bench.run.seconds), rate("set", bench.run.seconds)
+        gets, sets = (bench.requests_per_s(keys=KEYS, depth=IN_FLIGHT, writes=percent) for percent in (0, 100))
         bench.run.figures.note(f"{name}_get", gets, TCP)
         bench.run.figures.note(f"{name}_set", sets, TCP)
         ratios[name].append(sets / gets)

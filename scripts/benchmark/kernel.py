@@ -4,7 +4,6 @@
 All of them serve loopback addresses (tap: an interface) of the network namespace that scripts/bench runs in.
 """
 import contextlib
-import json
 import pathlib
 import shutil
 from collections.abc import Callable, Iterator
@@ -13,9 +12,11 @@ from functools import partial
 from benchmark.process import CpuUse, Server, output_of
 from benchmark.run import FIGURES, VALUE_SIZE, Run, ops_per_s
 from benchmark.servers import MEMCACHED_PORT, NODE, REDIS_PORT, godwitd, memcached, redis
+from benchmark.tcp_load import connected, tcp_load
 
 # Requests that wait for their answers: datagrams of UDP, connections of TCP.
 OUTSTANDING = 64
+WARMUP_S = 0.5
 UDP, TCP, TAP = "UDP, kernel", "TCP, kernel", "tap, kernel"
 
 # Figure -> operation and how many in a request.
@@ -70,26 +71,34 @@ class Kernel:
 
     # ---- memcached ----
 
-    def memcached_load(self, *arguments: object) -> list[str]:
-        return [*self.on_generator, str(self.run.build / "tests/bench/memcached_load"), str(MEMCACHED_PORT), *map(str, arguments)]
+    def tcp_load(self, **options: object) -> list[str]:
+        return [*self.on_generator, *tcp_load(self.run.build, {"server": f"127.0.0.1:{MEMCACHED_PORT}", **options})]
 
-    def ask_memcached(self, protocol: str, kind: str, batch: int, seconds: str) -> float:
-        argv = self.memcached_load(protocol, kind, batch, OUTSTANDING, self.run.keys, seconds)
-        return float(json.loads(output_of(argv))["ops_per_s"])
+    def fill(self, **options: object) -> None:
+        output_of([*self.tcp_load(depth=64, **options), "fill"])
+
+    def requests_per_s(self, **options: object) -> float:
+        with connected(self.tcp_load(**options)) as turn:
+            turn(WARMUP_S)
+            return turn(self.run.seconds)["requests_per_s"]
+
+    def ask_memcached(self, protocol: str, kind: str, batch: int) -> float:
+        ask = partial(self.requests_per_s, protocol=protocol, clients=OUTSTANDING, keys=self.run.keys)
+        return batch * ask(batch=batch) if kind == "get" else ask(depth=batch, writes=100)
 
     @contextlib.contextmanager
     def loaded_memcached(self) -> Iterator[Server]:
         with memcached(self.folder, self.on_server) as server:
-            self.ask_memcached("tcp", "set", 16, "0")
+            self.fill(protocol="text", keys=self.run.keys)
             yield server
 
     def memcached(self) -> None:
         with self.loaded_memcached() as server:
-            for protocol, path, names in (("udp", UDP, ("get1_ops", "get16_ops", "set1_ops")), ("tcp", TCP, tuple(KINDS))):
+            for protocol, path, names in (("udp", UDP, ("get1_ops", "get16_ops", "set1_ops")), ("text", TCP, tuple(KINDS))):
                 for name in names:
                     kind, batch = KINDS[name]
                     figure = f"memcached_{'udp_' if protocol == 'udp' else ''}{name}"
-                    self.note(server, figure, path, partial(self.ask_memcached, protocol, kind, batch, self.seconds))
+                    self.note(server, figure, path, partial(self.ask_memcached, protocol, kind, batch))
 
     # ---- Redis ----
 
@@ -122,7 +131,7 @@ class Kernel:
         with self.godwit_sockets():
             found = {"Godwit, UDP sockets": best(lambda ops: self.measure_godwit("127.0.0.1", "--ops", ops))}
         with self.loaded_memcached():
-            found["memcached, TCP multi-get"] = best(lambda ops: self.ask_memcached("tcp", "get", ops, self.seconds))
+            found["memcached, TCP multi-get"] = best(lambda ops: self.ask_memcached("text", "get", ops))
         with self.loaded_redis():
             found["Redis, TCP pipeline"] = best(lambda ops: self.ask_redis("get", ops))
         return found

@@ -47,8 +47,8 @@ def measure_move_ratios(run: Run) -> None:
         print(f"bench: there is no {run.release_build}/godwitd, so there are no ratios of moves: `make bench` builds it in a whole clone")
         return
     run.need_network()
-    # A worker that waits for the next batch sleeps, so that its CPU time is work.
-    sleeping = dataclasses.replace(rig_of(run), node_options={"data.idle": "adaptive", **run.node_options})
+    # A worker that waits for the next batch sleeps, so that its CPU time is work. Saves are not to count.
+    sleeping = dataclasses.replace(rig_of(run, has_disks=False), node_options={"data.idle": "adaptive", **run.node_options})
     cost = compare(run, "ns of CPU for a key", sleeping, data_of(run, SMALL[0]), key_ns)
     speeds = {name: compare(run, f"{name}: MB/s under load", rig_of(run), data_of(run, name), loaded_mb_per_s) for name in SMALL}
     run.others["move_ratios"] = {"key_ns": cost, "mb_per_s": speeds}

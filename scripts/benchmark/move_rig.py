@@ -10,7 +10,7 @@ from contextlib import AbstractContextManager
 
 from benchmark.layout import Layout, choose_layout, on_cpus
 from benchmark.move_round import Data, GodwitRounds
-from benchmark.pair import ALL_NAMES, BUS_PORT, NAMES, PARTITIONS, Pair, pair
+from benchmark.pair import ALL_NAMES, BUS_PORT, BY_HAND, NAMES, PARTITIONS, Pair, from_init, init, pair
 from benchmark.process import Server, output_of, program_of
 from benchmark.steps import stepped_load
 
@@ -75,9 +75,15 @@ class Rig:
     generator_options: Sequence[str] = ()
     has_control_cpu: bool = False  # these two are for requests through the kernel
     follows_map: bool = True
+    has_disks: bool = True  # a hand-over then waits for the file of votes, and a save follows it
     failed: int = 0
     wrong: int = 0
     overdue: int = 0
+
+    def pair(self, folder: pathlib.Path, options: Sequence[Mapping[str, object]], inside: Sequence[Sequence[str]],
+             partitions: int = PARTITIONS) -> AbstractContextManager[Pair]:
+        disks = [{"storage.snapshot": folder / name / "snapshot"} if self.has_disks else {} for name in NAMES]
+        return pair(self.node_build, folder, [{**disk, **own} for disk, own in zip(disks, options)], inside, partitions)
 
     def idle_mode(self, layout: Layout) -> str:
         """Nodes of older releases cannot yield."""
@@ -91,8 +97,6 @@ class Rig:
                      data.value_size, "--ops", data.ops, *LIKE_LIBGODWIT, *options, *self.generator_options]
         with stepped_load(generator, folder, data.keys) as load:
             rounds = GodwitRounds(nodes, load, data, self.seconds)
-            if len(nodes.nodes) > len(NAMES):
-                nodes.set_copies(2)
             rounds.warm_up()
             yield rounds
         self.failed += load.failed
@@ -114,7 +118,7 @@ class Rig:
     @contextlib.contextmanager
     def memif(self, data: Data, mix: str = WITH_WRITES, copies: int = 1, partitions: int = PARTITIONS,
               round_trip_us: int | None = None) -> Iterator[GodwitRounds]:
-        """Each thread is where the layout says; the generator is the switch. With two copies there are three nodes.
+        """Each thread is where the layout says; the generator is the switch. Two copies are the three nodes of `godwitctl init`.
 
         A round trip, also one of 0, is that of the data network and of the bus.
         """
@@ -123,12 +127,15 @@ class Rig:
         with scratch() as folder, on_cpu(layout.script), self.bus(folder, len(names), round_trip_us) as buses:
             options = [{"data.port.kind": "memif", "data.port.device": folder / f"{name}.sock", "data.address": f"10.77.0.{11 + number}/24",
                         "data.idle": self.idle_mode(layout), "data.cores": layout.workers[number], "storage.memory": MEMORY,
-                        **buses[number], **self.node_options} for number, name in enumerate(names)]
+                        "storage.partitions": partitions, **buses[number], **self.node_options} for number, name in enumerate(names)]
             inside = [on_cpus([worker, *control]) for worker, control in zip(layout.workers, layout.controls)]
             asks = ["--port", "memif:" + ",".join(f"{folder}/{name}.sock" for name in names), "--server", "10.77.0.11", "--mix",
                     mix, "--sessions", SESSIONS_BATCHED if data.ops > 1 else SESSIONS, "--cpus", layout.generator, "--follow-map",
                     *(["--take-turns"] if layout.takes_turns else []), *(["--round-trip", f"{round_trip_us}us"] if round_trip_us else [])]
-            with pair(self.node_build, folder, options, inside, partitions) as nodes, \
+            if copies > 1:
+                asks += init(self.node_build, folder / "files", len(names))
+                cluster = from_init(self.node_build, folder / "files", options, {**BY_HAND, **self.node_options}, inside)
+            with cluster if copies > 1 else self.pair(folder, options, inside, partitions) as nodes, \
                     self.rounds(nodes, folder, data, [layout.script], *asks) as rounds:
                 yield rounds
 
@@ -146,7 +153,7 @@ class Rig:
         server = str(ports[0]["data.address"]).split("/", maxsplit=1)[0]
         asks = ["--server", server, "--mix", mix, "--take-turns", "--sessions", 2, "--outstanding", 64,
                 *(["--follow-map"] if self.follows_map else [])]
-        with scratch() as folder, pair(self.node_build, folder, options, [on_cpus(self.layout.cpus)] * 2) as nodes:
+        with scratch() as folder, self.pair(folder, options, [on_cpus(self.layout.cpus)] * 2) as nodes:
             connect()
             with self.rounds(nodes, folder, data, cpus, *asks) as rounds:
                 yield rounds

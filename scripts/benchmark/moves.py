@@ -52,9 +52,9 @@ def print_row(name: str, row: Figures) -> None:
     print(f"  {name:{NAME_WIDTH - 2}s}{' '.join(cells)}{''.join(notes)}", flush=True)
 
 
-def rig_of(run: Run) -> Rig:
+def rig_of(run: Run, has_disks: bool = True) -> Rig:
     return Rig(run.build, run.node_build, choose_layout(run.cpus), run.seconds_given or (SECONDS_QUICK if run.quick else SECONDS),
-               run.node_options, shlex.split(run.generator_options), run.has_control_cpu, run.follows_map)
+               run.node_options, shlex.split(run.generator_options), run.has_control_cpu, run.follows_map, has_disks)
 
 
 def data_of(run: Run, name: str) -> Data:

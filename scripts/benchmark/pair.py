@@ -6,7 +6,10 @@ import dataclasses
 import json
 import pathlib
 import re
+import signal
 import socket
+import ssl
+import sys
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
@@ -18,6 +21,12 @@ NAMES = "a", "b"
 ALL_NAMES = *NAMES, *"cdef"
 PARTITIONS = 16
 ADMIN_PORT, BUS_PORT = 7791, 7901  # of the first node
+# These are the addresses and the ports of the nodes that start from the files of `godwitctl init`.
+HOSTS = [f"127.1.0.{number}" for number in range(1, 7)]
+HTTPS_PORT, RESP_PORT, CLUSTER_PORT = 7781, 6380, 7380
+TESTS = pathlib.Path(__file__).resolve().parents[2] / "tests/integration"
+# The cluster would undo the moves that a measurement orders.
+BY_HAND = {"cluster.auto_rebalance": "off"}
 POLL_S = 0.003
 MOVE_S_MAX = 120
 ANSWER_S_MAX = 10
@@ -26,12 +35,13 @@ ANSWER_S_MAX = 10
 class Node:
     """Asked over one connection and with little parsing: who asks shares a CPU with the control threads."""
 
-    def __init__(self, name: str, server: Server, users: object = None) -> None:
-        """'users' is the node's users.file, beside which 'godwitctl secure init' has put the admin's secret."""
-        secret = pathlib.Path(str(users)).with_name("admin.secret").read_text(encoding="ascii").strip() if users else ""
-        self.login = f"Authorization: Bearer {secret}\r\n" if secret else ""
+    def __init__(self, name: str, server: Server, files: pathlib.Path | None = None) -> None:
+        """A node with the 'files' of `godwitctl init` is asked by HTTPS."""
+        number = ALL_NAMES.index(name)
+        self.login = f"Authorization: Bearer {(files / 'admin.secret').read_text().strip()}\r\n" if files else ""
+        self.tls = ssl.create_default_context(cafile=files / "ca.pem") if files else None
         self.name, self.server = name, server
-        self.port = ADMIN_PORT + ALL_NAMES.index(name)
+        self.host, self.port = (HOSTS[number], HTTPS_PORT) if files else ("127.0.0.1", ADMIN_PORT + number)
         self.connection: socket.socket | None = None
 
     def close(self) -> None:
@@ -40,7 +50,9 @@ class Node:
         self.connection = None
 
     def exchange(self, request: bytes) -> tuple[int, bytes]:
-        self.connection = self.connection or socket.create_connection(("127.0.0.1", self.port), ANSWER_S_MAX)
+        if not self.connection:
+            plain = socket.create_connection((self.host, self.port), ANSWER_S_MAX)
+            self.connection = self.tls.wrap_socket(plain, server_hostname=self.host) if self.tls else plain
         self.connection.sendall(request)
         answer = b""
         while chunk := self.connection.recv(1 << 16):
@@ -54,11 +66,11 @@ class Node:
     def request(self, path: str, body: object = None) -> tuple[int, bytes]:
         """Status and body of the answer to a GET, or with 'body' to a POST."""
         text = "" if body is None else json.dumps(body)
-        request = (f"{'POST' if text else 'GET'} {path} HTTP/1.1\r\nHost: 127.0.0.1:{self.port}\r\nContent-Type: application/json\r\n"
+        request = (f"{'POST' if text else 'GET'} {path} HTTP/1.1\r\nHost: {self.host}:{self.port}\r\nContent-Type: application/json\r\n"
                    f"{self.login}Content-Length: {len(text)}\r\n\r\n{text}").encode()
         try:
             return self.exchange(request)
-        except ConnectionError:  # a node closes connections that are idle
+        except (ConnectionError, ssl.SSLEOFError):  # a node closes connections that are idle
             self.close()
             return self.exchange(request)
 
@@ -208,7 +220,7 @@ def pair(build: pathlib.Path, folder: pathlib.Path, options: Sequence[Mapping[st
     """The first node owns all partitions. 'options' and 'inside', the command that runs it elsewhere, are by node. Three are a Trio."""
     (folder / "key").write_text(output_of([str(build / "godwitctl"), "cluster", "key"]))
     common = {"storage.partitions": partitions, "cluster.name": "bench", "cluster.key_file": folder / "key",
-              "cluster.auto_rebalance": "off", "cluster.handover_ms": 0}
+              **BY_HAND, "cluster.handover_ms": 0}
     with contextlib.ExitStack() as stack:
         nodes = []
         for number, name in enumerate(ALL_NAMES[:len(options)]):
@@ -217,7 +229,35 @@ def pair(build: pathlib.Path, folder: pathlib.Path, options: Sequence[Mapping[st
             server = stack.enter_context(godwitd(folder / name, build, {
                 **common, **enters, "node.name": name, "admin.listen": f"127.0.0.1:{ADMIN_PORT + number}",
                 "cluster.listen": f"127.0.0.1:{BUS_PORT + number}", **options[number]}, inside[number]))
-            nodes.append(stack.enter_context(contextlib.closing(Node(name, server, options[number].get("users.file")))))
+            nodes.append(stack.enter_context(contextlib.closing(Node(name, server))))
         wait_until("the other nodes to receive the partition map",
                    lambda: all(len(node.owned(by=NAMES[0])) == partitions for node in nodes))
         yield (Pair if len(nodes) == len(NAMES) else Trio)(nodes, partitions)
+
+
+def init(build: pathlib.Path, files: pathlib.Path, count: int) -> list[object]:
+    """Writes the files of a store, which has at least two nodes. Returns the options with which godwit-bench logs in."""
+    output_of([str(build / "godwitctl"), "init", str(files), "--store", *HOSTS[:max(2, count)]])
+    return ["--admin", f"{HOSTS[0]}:{HTTPS_PORT}", "--ca-file", files / "ca.pem", "--token-file", files / "app.secret"]
+
+
+@contextlib.contextmanager
+def from_init(build: pathlib.Path, files: pathlib.Path, options: Sequence[Mapping[str, object]], subject: Mapping[str, object],
+              inside: Sequence[Sequence[str]] = ()) -> Iterator[Pair]:
+    """Starts a node for each of 'options', which may only have addresses, sizes and the kind of port. 'subject' has any others."""
+    written = files / "godwitd.yaml"
+    with contextlib.ExitStack() as stack:
+        nodes: list[Node] = []
+        for name, host, own, prefix in zip(ALL_NAMES, HOSTS, options, inside or [()] * len(options)):
+            (disk := files / name).mkdir()
+            text = written.read_text().replace("/etc/godwit", str(files)).replace("/var/lib/godwit", str(disk)).replace("*:", f"{host}:")
+            # Under a limit, the node chooses the memory for items.
+            (disk / written.name).write_text(re.sub(r"\n  memory: .*", "", text) if "node.memory_max" in own else text)
+            argv = [str(build / "godwitd"), "--config", str(disk / written.name)]
+            argv += [f"--set={key}={value}" for key, value in {"node.name": name, **own, **subject}.items()]
+            output_of([sys.executable, str(TESTS / "like_init.py"), str(written), " ".join(subject), *argv])
+            # A stop would hand the items over, and save them.
+            server = stack.enter_context(Server(disk / "godwitd.log", [*prefix, *argv], lambda log: " ready " in log, signal.SIGKILL))
+            nodes.append(stack.enter_context(contextlib.closing(Node(name, server, files))))
+        wait_until("the cluster to form", lambda: all(any(each["owner"] for each in node.partitions()) for node in nodes))
+        yield Trio(nodes, len(nodes[0].partitions()))

@@ -13,6 +13,8 @@ COLOURS = ("#2f81f7", "#db6d28", "#3fa55d", "#a371f7", "#d1458f", "#b08800")
 # Beside Valkey, the names in the results would read like those of other servers.
 LEGEND = {"Redis' port, owner": "Godwit, cluster clients", "Redis' port": "Godwit, plain clients",
           "memcached's port": "Godwit as memcached"}
+# Readers of results.json know Valkey's costs by this name too.
+VALKEY_ALIAS = "Valkey, encrypted"
 
 STYLE = f"""
 set terminal svg size 760,440 dynamic enhanced font "sans-serif,14" linewidth 1.5
@@ -113,6 +115,7 @@ set yrange [*:*]""", [background, line(0, "median", "with lines"), line(1, "99th
 
 def draw_costs(found: dict[str, dict[str, dict[str, float]]], path: pathlib.Path) -> None:
     """A panel for each command, all with one scale."""
+    found = {command: {name: ways[name] for name in ways if name != VALKEY_ALIAS} for command, ways in found.items()}
     costs = [cost for ways in found.values() for by_size in ways.values() for cost in by_size.values()]
     panels = [panel(f'set title "{command}" offset 0,-0.8', [line(number, LEGEND.get(name, name)) for number, name in enumerate(ways)],
                     [[(float(size), cost) for size, cost in by_size.items()] for by_size in ways.values()])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What a worker keeps of its speed in production: on DPDK's virtio driver, with checksums, a user, encryption and two copies.
+"""What a worker keeps of its speed in production: the cluster of `godwitctl init` on DPDK's virtio driver, with checksums.
 
 The measured worker owns all partitions, and has a CPU of its own. The generator shares the other CPU with the two replicas, so it is the
 slower side. A figure is therefore the operations for each busy second of that worker.
@@ -12,14 +12,13 @@ import statistics
 import time
 from collections.abc import Iterator, Sequence
 
-from benchmark.pair import ADMIN_PORT, Node, Pair, pair
-from benchmark.process import output_of, wait_until
+from benchmark.pair import ADMIN_PORT, BY_HAND, Node, Pair, from_init, init
+from benchmark.process import wait_until
 from benchmark.run import FIGURES, Run
-from benchmark.secure import SESSIONS, tls_options
+from benchmark.secure import SESSIONS
 from benchmark.servers import godwitd
 from benchmark.steps import Load, stepped_load
 
-TLS_PORT = 7781
 WARMUP_S = 0.5
 WARMUP_PASSES, WARMUP_S_MAX = 2, 600
 SAMPLES = 20
@@ -44,18 +43,14 @@ def generator(run: Run, folder: pathlib.Path, port: str, options: Sequence[objec
 def cluster(run: Run, options: Sequence[str]) -> Iterator[tuple[Load, Pair]]:
     """A node on virtio waits for its host, which is the generator, so both start together."""
     with run.folder() as folder, contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor() as threads:
-        files, ctl = folder / "secrets", str(run.build / "godwitctl")
-        output_of([ctl, "secure", "init", str(files), "127.0.0.1"])
-        (files / "web.secret").write_text(output_of([ctl, "user", "add", str(files / "users"), "web", "write", "k"]))
-        nodes = [{**node_options(run, folder, "pci", at), **tls_options(files), "users.file": files / "users", "data.clear": "refuse",
-                  "admin.tls_listen": f"127.0.0.1:{TLS_PORT + at}"} for at in range(3)]
-        starting = threads.submit(lambda: stack.enter_context(pair(run.node_build, folder, nodes, [()] * len(nodes))))
+        login = init(run.node_build, folder / "files", 3)
+        nodes = [node_options(run, folder, "pci", at) for at in range(3)]
+        starting = threads.submit(lambda: stack.enter_context(from_init(run.node_build, folder / "files", nodes, BY_HAND)))
         asks = ["--checksum", "--follow-map", "--take-turns", "--repeat-after", "20ms", "--late-limit", "1s", "--sessions",
-                SESSIONS // len(nodes), "--spread", "--admin", f"127.0.0.1:{TLS_PORT}", "--ca-file", files / "ca.pem", "--token-file",
-                files / "web.secret", *options]
+                SESSIONS // len(nodes), "--spread", *login, *options]
         with generator(run, folder, "vhost:" + ",".join(str(node["data.port.device"]) for node in nodes), asks) as load:
             members = starting.result()
-            members.set_copies(2)
+            members.move("a")
             members.settle()
             yield load, members
 

@@ -3,53 +3,67 @@
 import contextlib
 import dataclasses
 import itertools
-import json
 import pathlib
+import secrets
 import shutil
+import signal
+import subprocess
 from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
 
 from benchmark.move_rig import ip
-from benchmark.pair import pair
+from benchmark.pair import CLUSTER_PORT, HOSTS, HTTPS_PORT, RESP_PORT, from_init, init
 from benchmark.process import Server, cpu_ns, output_of, program_of, wait_until
 from benchmark.run import Run
-from benchmark.servers import godwitd, is_listening, redis
+from benchmark.servers import redis
+from benchmark.tcp_load import Turn, connected, tcp_load
 
 MTU = 1500
-PARTITIONS, SLOTS = 64, 16384
-RESP_PORT, CLUSTER_PORT, MEMCACHED_PORT = 6379, 7379, 11211
+SLOTS = 16384
+MEMCACHED_PORT = 11212
+CLIENTS = 16  # for each worker or primary
+KEYS_MAX, BYTES_MAX = 20_000, 24_000_000  # of each size
 DATA_NETWORK = "10.79.0.0/24"
 DATA_HOSTS = [f"10.79.0.{number}" for number in range(1, 7)]
 
 
 @dataclasses.dataclass
 class System:
+    build: pathlib.Path
+    files: pathlib.Path  # has ca.pem and app.secret
     servers: list[Server]
-    hosts: list[str]  # where clients connect by TCP
-    tags: list[str]  # in the part sizes, the keys of each host's clients begin with its tag
-    is_valkey: bool = False
+    hosts: list[str]  # has the address of each worker or primary
 
     def cpu_us(self) -> float:
         return sum(cpu_ns(server.process.pid) for server in self.servers) / 1000
 
+    def ask(self, host: str, *words: object) -> str:
+        login = ["--tls", "--cacert", self.files / "ca.pem", "--user", "app", "--pass", (self.files / "app.secret").read_text().strip()]
+        return output_of([*map(str, ["valkey-cli", "-e", "-h", host, "-p", CLUSTER_PORT, *login, *words])]).strip()
 
-def ask(host: str, *words: object) -> str:
-    return output_of(["valkey-cli", "-e", "-h", host, *map(str, words)]).strip()
+    def way(self, name: str) -> dict[str, Any]:
+        """Returns the options of tcp_load for one kind of client."""
+        if name == "library":
+            return {"protocol": name, "server": DATA_HOSTS[:len(self.hosts)] * CLIENTS, "admin": f"{self.hosts[0]}:{HTTPS_PORT}"}
+        port = {"cluster": CLUSTER_PORT, "plain": RESP_PORT, "memcached": MEMCACHED_PORT}[name]
+        return {"protocol": "text" if name == "memcached" else "resp", "server": [f"{host}:{port}" for host in self.hosts],
+                "clients": CLIENTS, "cluster": int(name == "cluster")}
+
+    def clients(self, way: str, size: int = 100, **more: object) -> contextlib.AbstractContextManager[Turn]:
+        count = CLIENTS * len(self.hosts)
+        options = {"ca_file": self.files / "ca.pem", "secret_file": self.files / "app.secret", "size": size, "prefix": f"{size}:",
+                   "keys": count * max(1, min(KEYS_MAX, BYTES_MAX // size) // count), "pid": [each.process.pid for each in self.servers]}
+        return connected(tcp_load(self.build, {**options, **self.way(way), **more}))
+
+    def fill(self, way: str, size: int = 100, batch: int = 1) -> None:
+        with self.clients(way, size, batch=batch, clients=1, depth=min(256, 1 + 200_000 // size // batch)) as turn:
+            turn("fill")
 
 
 def has_valkey(part: str) -> bool:
     if missing := [name for name in ("valkey-server", "valkey-cli") if not shutil.which(name)]:
         print(f"{part}: skipped, {missing[0]} of Valkey 9 is not on the PATH")
     return not missing
-
-
-def owners_of_slots(system: System, port: int) -> list[str]:
-    """Returns the host of each slot, as soon as all hosts tell the same."""
-    def told_by(host: str) -> list[str]:
-        ranges = json.loads(ask(host, "-p", port, "-2", "--json", "cluster", "slots"))
-        return [owner[0] for first, last, owner, *_ in sorted(ranges) for _ in range(first, last + 1)]
-
-    wait_until("one map of the slots", lambda: len({tuple(told_by(host)) for host in system.hosts}) == 1)
-    return told_by(system.hosts[0])
 
 
 @contextlib.contextmanager
@@ -81,71 +95,60 @@ def delay(run: Run, round_trip_us: int) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def godwit(run: Run, count: int, more: Mapping[str, object] | None = None, inside: Sequence[Sequence[str]] = ()) -> Iterator[System]:
-    """One node, or several with equal shares, two copies and sealing. 'more' replaces storage.memory, and may name {host}."""
-    hosts = [f"127.1.{count}.{at + 1}" for at in range(count)]
-    options = [{"data.port.kind": "socket", "data.address": f"{data}/24", "storage.huge_pages": "off",
-                **{name: str(value).format(host=host) for name, value in (more or {"storage.memory": "1G"}).items()},
-                "resp.listen": f"{host}:{RESP_PORT}", "memcached.listen": f"{host}:{MEMCACHED_PORT}", **run.node_options}
+def godwit(run: Run, count: int, sizes: Mapping[str, object], inside: Sequence[Sequence[str]] = ()) -> Iterator[System]:
+    """Starts the store of `godwitctl init`, and waits until it has placed its partitions."""
+    def is_well(host: str) -> bool:
+        return subprocess.run([run.build / "godwitctl", "--admin", f"{host}:{HTTPS_PORT}", "--ca-file", files / "ca.pem", "--token-file",
+                               files / "admin.secret", "cluster", "check", "--strict"], capture_output=True, check=False).returncode == 0
+
+    hosts = HOSTS[:count]
+    options: list[dict[str, object]]
+    options = [{"data.port.kind": "socket", "data.address": f"{data}/24", "memcached.tls_listen": f"{host}:{MEMCACHED_PORT}", **sizes}
                for host, data in zip(hosts, DATA_HOSTS)]
-    with run.folder() as folder, contextlib.ExitStack() as stack:
-        if count == 1:
-            servers = [stack.enter_context(godwitd(folder, run.node_build, options[0]))]
-        else:
-            members = stack.enter_context(pair(run.node_build, folder, options, inside or [()] * count, PARTITIONS))
-            servers = [node.server for node in members.nodes.values()]
-            # A node gets neighbouring partitions, so that all its workers have some.
-            for at, name in enumerate(members.nodes):
-                members.move(name, range(PARTITIONS * at // count, PARTITIONS * (at + 1) // count))
-            members.set_copies(2)
-            members.settle()
-        wait_until("the TCP ports", lambda: all(is_listening(port, host) for host in hosts for port in (RESP_PORT, MEMCACHED_PORT)))
-        yield System(servers, hosts, [f"({at:03})" for at in range(count)])
+    if count == 1:
+        options[0] |= {"cluster.expect": 1, "cluster.join": f"{hosts[0]}:7800"}
+    with run.folder() as files:
+        init(run.node_build, files, count)
+        with from_init(run.node_build, files, options, run.node_options, inside) as members:
+            wait_until("the cluster to be well", lambda: count == 1 or all(map(is_well, hosts)), poll_s=0.2)
+            yield System(run.build, files, [node.server for node in members.nodes.values()], hosts * int(str(sizes.get("data.workers", 1))))
 
 
-def give_slots(primary: str, slots: range) -> str:
-    """Returns a tag of those slots."""
-    ask(primary, "cluster", "addslotsrange", slots[0], slots[-1])
-    return next(tag for tag in map("{{{:03}}}".format, itertools.count()) if int(ask(primary, "cluster", "keyslot", tag)) in slots)
-
-
-def replicate(primary: str, replica: str) -> None:
-    name = ask(primary, "cluster", "myid")
-    wait_until("a replica to know its primary", lambda: name in ask(replica, "cluster", "nodes"))
-    ask(replica, "cluster", "replicate", name)
-
-
-def await_replica(primary: str) -> None:
-    wait_until("a replica to be in step",
-               lambda: "state=online" in ask(primary, "info", "replication") and "state:ok" in ask(primary, "cluster", "info"))
-
-
-def tls_options(run: Run, folder: pathlib.Path) -> list[str]:
-    """Valkey's replicas then connect by TLS. Clients stay in clear."""
-    output_of([str(run.build / "godwitctl"), "secure", "init", str(folder), "127.0.0.1"])
-    return ["--tls-port", str(RESP_PORT + 1), "--tls-replication", "yes", "--tls-auth-clients", "no",
-            "--tls-cert-file", f"{folder}/node.pem", "--tls-key-file", f"{folder}/node.key", "--tls-ca-cert-file", f"{folder}/ca.pem"]
+def form(system: System, replicas: Sequence[str]) -> None:
+    ask, count = system.ask, len(system.hosts)
+    for at, primary in enumerate(system.hosts):
+        ask(primary, "cluster", "addslotsrange", SLOTS * at // count, SLOTS * (at + 1) // count - 1)
+        ask(primary, "cluster", "meet", replicas[at], CLUSTER_PORT)
+    for primary, other in itertools.combinations(system.hosts, 2):
+        ask(primary, "cluster", "meet", other, CLUSTER_PORT)
+    for primary, replica in zip(system.hosts, replicas):
+        name = ask(primary, "cluster", "myid")
+        wait_until("a replica to know its primary", lambda: name in ask(replica, "cluster", "nodes"))
+        ask(replica, "cluster", "replicate", name)
+    for primary in system.hosts:
+        wait_until("a replica to be in step", lambda: "state=online" in ask(primary, "info", "replication"))
+    for host in *system.hosts, *replicas:
+        wait_until("all servers to know each other",
+                   lambda: {"cluster_state:ok", f"cluster_known_nodes:{2 * count}"} <= set(ask(host, "cluster", "info").split()))
 
 
 @contextlib.contextmanager
-def valkey(run: Run, count: int, encrypts: bool = False) -> Iterator[System]:
-    """One server, or several primaries with a replica each. The tags send each client to its keys' primary."""
-    hosts = [f"127.{4 if encrypts else 2}.{count}.{at + 1}" for at in range(count)]
-    replicas = [f"127.{5 if encrypts else 3}.{count}.{at + 1}" for at in range(count) if count > 1]
-    with contextlib.ExitStack() as stack:
-        system = System([], hosts, ["{000}"], is_valkey=True)
-        tls = tls_options(run, stack.enter_context(run.folder()) / "secrets") if encrypts else []
+def valkey(run: Run, count: int) -> Iterator[System]:
+    """Starts primaries with a replica each. As with Godwit, clients log in, and all connections are encrypted."""
+    hosts, replicas = ([f"127.{kind}.0.{at + 1}" for at in range(count)] for kind in (2, 3))
+    with run.folder() as files, contextlib.ExitStack() as stack:
+        system = System(run.build, files, [], hosts)
+        # Valkey's bus needs a certificate that is valid for clients too.
+        output_of([*"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=valkey -addext".split(),
+                   "subjectAltName=IP:" + ",IP:".join(hosts), "-keyout", f"{files}/node.key", "-out", f"{files}/ca.pem"])
+        (files / "app.secret").write_text(secret := secrets.token_hex())
         for host in hosts + replicas:
-            more = ["--bind", host, "--bind-source-addr", host, "--protected-mode", "no", "--repl-diskless-sync-delay", "0",
-                    "--cluster-enabled", "yes" if replicas else "no", "--cluster-announce-ip", host, *tls]
-            system.servers.append(stack.enter_context(redis(stack.enter_context(run.folder()), (), "valkey-server", RESP_PORT, more)))
-        if replicas:
-            system.tags = [give_slots(host, range(SLOTS * at // count, SLOTS * (at + 1) // count)) for at, host in enumerate(hosts)]
-        for host, other in itertools.product(hosts, hosts + replicas):
-            if host < other:
-                ask(host, "cluster", "meet", other, RESP_PORT)
-        for primary, replica in zip(hosts, replicas):
-            replicate(primary, replica)
-        for primary in hosts[:len(replicas)]:
-            await_replica(primary)
+            more = (f"--bind {host} --bind-source-addr {host} --cluster-announce-ip {host} --cluster-enabled yes --tls-port {CLUSTER_PORT} "
+                    f"--tls-cluster yes --tls-replication yes --tls-auth-clients no --repl-diskless-sync-delay 0 --requirepass {secret} "
+                    f"--masterauth {secret} --user app on >{secret} ~* +@all").split()
+            more += ["--tls-cert-file", f"{files}/ca.pem", "--tls-key-file", f"{files}/node.key", "--tls-ca-cert-file", f"{files}/ca.pem"]
+            server = redis(stack.enter_context(run.folder()), (), "valkey-server", 0, more)
+            server.stop_signal = signal.SIGKILL
+            system.servers.append(stack.enter_context(server))
+        form(system, replicas)
         yield system

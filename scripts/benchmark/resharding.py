@@ -18,11 +18,12 @@ from benchmark.pair import ANSWER_S_MAX, MOVE_S_MAX, POLL_S, Moved, repeat_for
 from benchmark.process import Failed, output_of, wait_until
 from benchmark.servers import REDIS_PORT, redis
 from benchmark.steps import stepped_load
+from benchmark.tcp_load import tcp_load
 
 SLOT_LAST = 16383
 RESHARD_SLOTS = 1024  # at a time: all would take too long
 RESHARD_KEYS = 1000  # of one MIGRATE; redis-cli's 10 are slower
-GENERATOR = "tests/bench/redis_load"
+GENERATOR = "tests/bench/tcp_load"
 
 
 class Peer:
@@ -156,8 +157,8 @@ def resharding(rig: Rig, kind: type[Resharding], data: Data) -> Iterator[Rounds]
         peers[0].ask(f"cluster meet 127.0.0.1 {peers[1].port}")
         cluster = kind(peers, data.keys, inside)
         wait_until("the cluster to form", lambda: cluster.agree() and all("cluster_state:ok" in peer.ask("cluster info") for peer in peers))
-        generator = [*inside, rig.build / GENERATOR, *(peer.port for peer in peers), data.keys, data.value_size]
-        with stepped_load(generator, folder, data.keys) as load:
+        options = {"server": [f"127.0.0.1:{peer.port}" for peer in peers], "keys": data.keys, "size": data.value_size}
+        with stepped_load([*inside, *tcp_load(rig.build, options), "steps"], folder, data.keys) as load:
             rounds = ReshardingRounds(cluster, load, data, rig.seconds)
             rounds.warm_up()
             yield rounds

@@ -39,13 +39,13 @@ def sealed_over_memif(run: Run, files: pathlib.Path) -> float:
     return rate / use.share
 
 
-def resp_over_tls(bench: Kernel, server: Server, name: str) -> float:
+def resp_over_tls(bench: Kernel, server: Server, files: pathlib.Path, name: str) -> float:
     """GETs per CPU second of the server, with one in flight on each connection."""
-    output_of(bench.memcached_load("resp-tls", "set", 16, CONNECTIONS, KEYS, 0))
+    bench.fill(keys=KEYS, ca_file=files / "ca.pem")
     with CpuUse(server) as use:
-        found = json.loads(output_of(bench.memcached_load("resp-tls", "get-each", 1, CONNECTIONS, KEYS, bench.run.seconds)))
-    bench.run.figures.note(name, found["ops_per_s"], TCP, cpu_share=use.share)
-    return float(found["ops_per_s"]) / use.share
+        rate = bench.requests_per_s(keys=KEYS, ca_file=files / "ca.pem", clients=CONNECTIONS)
+    bench.run.figures.note(name, rate, TCP, cpu_share=use.share)
+    return rate / use.share
 
 
 def node_over_tls(bench: Kernel, files: pathlib.Path) -> float:
@@ -54,14 +54,14 @@ def node_over_tls(bench: Kernel, files: pathlib.Path) -> float:
     server = godwitd(bench.folder, bench.run.node_build, options, bench.on_server)
     server.ready = lambda _: is_listening(MEMCACHED_PORT)
     with server:
-        return resp_over_tls(bench, server, "resp_tls_get1_godwit")
+        return resp_over_tls(bench, server, files, "resp_tls_get1_godwit")
 
 
 def valkey_over_tls(bench: Kernel, files: pathlib.Path) -> float:
     more = ["--tls-port", str(MEMCACHED_PORT), "--tls-cert-file", str(files / "node.pem"), "--tls-key-file", str(files / "node.key"),
             "--tls-auth-clients", "no"]
     with redis(bench.folder, bench.on_server, PROGRAMS["valkey"], 0, more) as server:
-        return resp_over_tls(bench, server, "resp_tls_get1_valkey")
+        return resp_over_tls(bench, server, files, "resp_tls_get1_valkey")
 
 
 def beside_valkey(run: Run) -> dict[str, float]:

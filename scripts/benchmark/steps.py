@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A generator that runs all the time and is told its load step by step: godwit-bench --steps, or redis_load."""
+"""A generator that runs all the time and is told its load step by step: godwit-bench --steps, or tcp_load steps."""
 import contextlib
 import json
 import pathlib

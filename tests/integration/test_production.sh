@@ -18,19 +18,6 @@ as_web() {
 		--user web --pass "$(cat "$WORK/secrets/web.secret")" "${@:2}" 2>&1
 }
 
-# flatten: puts the name of its section before each option.
-flatten() {
-	awk '/^[a-z]/ { section = substr($1, 1, length($1) - 1); next } { $1 = section "." $1; print }'
-}
-
-# changed_options NODE: prints the options in which the running node differs from one that has only its address.
-changed_options() {
-	local command
-	mapfile -d '' command <"/proc/$(node_pid "$1")/cmdline"
-	in_net "$1" "$GODWITD" --set data.address=auto --print-config | flatten >"$WORK/defaults"
-	in_net "$1" "${command[@]}" --print-config | flatten | grep -vxFf "$WORK/defaults" | cut -d : -f 1 | LC_ALL=C sort | xargs
-}
-
 # expect_usual_network NODE: the kernel shows twice the size that a buffer was given.
 expect_usual_network() {
 	in_net "$1" ping -c 1 -M "do" -s 1472 10.77.0.254 >"$WORK/output" || fail "a packet of 1,500 bytes does not pass"
@@ -51,12 +38,8 @@ expect_logins() {
 
 test_the_cluster_is_that_of_the_manual() {
 	local node
-	production_form
+	PRODUCTION_SUBJECT='' production_form
 	has_copies a 2 || fail "some partitions lack their second copy"
-	# The node derives cluster.advertise from its address.
-	expect_equal "changed options" "$(changed_options a)" "admin.listen admin.tls_listen cluster.advertise cluster.copies cluster.expect \
-cluster.handover_ms cluster.join cluster.key_file cluster.listen data.clear node.memory_max node.name resp.cluster_tls_listen resp.several_keys \
-resp.tls_listen storage.memory storage.snapshot tls.certificate_file tls.key_file users.file"
 	for node in a b c; do
 		expect_usual_network $node
 		expect_equal "TCP ports of $node" "$(in_net $node ss -Hltn | awk '{ sub(/.*:/, "", $4); print $4 }' | sort -u | xargs)" "6380 7380 7781 7800"
@@ -76,6 +59,40 @@ resp.tls_listen storage.memory storage.snapshot tls.certificate_file tls.key_fil
 		"$GODWITCTL" snapshot export "$WORK/$node/snapshot" 2>"$WORK/output"
 	done >"$WORK/saved"
 	expect_equal "saved values" "$(grep -o '"session:[0-9]*"' "$WORK/saved" | sort -u | wc -l)" ${#VALUE_SIZES[@]}
+}
+
+test_a_node_that_differs_from_init_is_not_started() {
+	local change
+	production_prepare
+	for change in cluster.seal=off storage.snapshot=none resp.listen=6379 cluster.handover_ms=0; do
+		! (PRODUCTION_SUBJECT=cluster.copies production_launch a --set cluster.copies=3 --set $change) 2>"$WORK/output" || fail "$change is accepted"
+		expect_match "the refusal" "$(head -n 1 "$WORK/output")" "godwitctl init: ${change%=*} is [^,]*$"
+	done
+}
+
+# tcp_load ARGUMENT...
+tcp_load() {
+	in_net hub "$BUILD/tests/bench/tcp_load" --ca-file "$GODWIT_CA_FILE" --secret-file "$WORK/secrets/app.secret" --admin "$LOGIN_ADMIN" --keys 100 "$@"
+}
+
+# expect_no_figure REGEX ARGUMENT...
+expect_no_figure() {
+	expect_match "the result of ${*:2}" "$(code_of tcp_load "${@:2}" 1) $(cat "$WORK/output")" "^1 [^{]*$1[^{]*$"
+}
+
+test_the_load_tool_counts_only_right_answers() {
+	local way load
+	build_target "${BUILD#"$TOP"/}/tests/bench/tcp_load"
+	production_form --set 'memcached.tls_listen=*:11212'
+	for way in resp:6380 text:11212 binary:11212 library:7700; do
+		load=(--protocol "${way%:*}" --server "10.77.0.1:${way#*:}" --prefix "$way")
+		expect_no_figure unexpectedly "${load[@]}"
+		expect_match "$way" "$(tcp_load "${load[@]}" --size 20000 --writes 30 --misses 30 --batch 3 --depth 2 fill 0.1)" '"requests": 100,.*"requests": [1-9]'
+		expect_no_figure 'wrong value' "${load[@]}"
+		expect_no_figure unexpectedly "${load[@]}" --writes 100 --user web --secret-file "$WORK/secrets/web.secret"
+	done
+	tcp_load --server 10.77.0.1:7380 --server 10.77.0.2:7380 --cluster 1 --batch 5 --misses 30 fill 0.1 >"$WORK/output"
+	expect_no_figure MOVED --server 10.77.0.1:7380 --misses 100
 }
 
 test_values_outlive_a_stop_a_kill_a_pause_and_a_cut() {
