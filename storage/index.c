@@ -933,7 +933,7 @@ static enum status refuse_insert(struct index *index)
 {
 	if (awaits_table(index) || (index->may_overdraw && urge_table(index)))
 		return STATUS_RETRY;
-	return index->owner_evicts ? STATUS_RETRY : STATUS_NO_SPACE;
+	return index->owner_evicts || index_awaits_reclaim(index) ? STATUS_RETRY : STATUS_NO_SPACE;
 }
 
 /* Stores the entry under a half that no other key has. */

@@ -102,7 +102,7 @@ struct item *index_lookup_new(const struct index *index, const struct key_ref *k
 			      int32_t *position);
 
 /* Maps a key that index_lookup() did not find to 'item' (owner). On another outcome than STATUS_OK
- * nothing changed: STATUS_RETRY when there is no room and a larger table is on its way or the owner evicts,
+ * nothing changed: STATUS_RETRY when there is no room and a larger table is on its way, removed entries still wait for their grace period, or the owner evicts,
  * STATUS_NO_SPACE when there is no room otherwise, or both halves of the key's digest belong to other keys.
  * 'position' is -1, or what index_lookup_new() has told since the last insert, which spares a search. See index_table.h for '*locator'.
  */

@@ -562,6 +562,16 @@ bool item_pool_is_pressed(const struct item_pool *pool)
 	return pool->slabs_wanted > 0 && pool->slabs_wanted > item_memory_slabs_free(pool->memory);
 }
 
+bool item_pool_is_draining(const struct item_pool *pool)
+{
+	return pool->draining_count > 0;
+}
+
+bool item_pool_is_searching(const struct item_pool *pool)
+{
+	return pool->victim && !pool->named;
+}
+
 static bool choose_victim(struct item_pool *pool)
 {
 	uint32_t slabs_free = item_memory_slabs_free(pool->memory);

@@ -425,7 +425,7 @@ enum status shard_refusal(const struct shard *shard)
 	/* Whichever worker of a cache holds the slabs evicts, also for a worker that has no item. */
 	if ((shard->policy == EVICTION_ON && item_memory_slab_count(shard->memory) > 0) ||
 	    shard_is_sweeping(shard) || shard->loan.awaits_compaction ||
-	    item_memory_is_returning(shard->memory))
+	    item_pool_is_draining(shard->pool) || item_memory_is_returning(shard->memory))
 		return STATUS_RETRY;
 	return shard->retired_bytes + shard->held_bytes + large_reads_bytes(shard->reads) >=
 			       shard->refused_size
@@ -469,11 +469,11 @@ enum status shard_insert_item(struct shard *shard, struct partition *partition,
 
 	item->slot = partition_slot_take(partition);
 	if (item->slot == SLOT_NONE)
-		return STATUS_NO_SPACE;
+		return shard_is_sweeping(shard) ? STATUS_RETRY : STATUS_NO_SPACE;
 	status = index_insert(shard->index, key, position, item, &locator);
 	if (status != STATUS_OK) {
 		partition_slot_return(partition, item->slot);
-		return status;
+		return shard_is_sweeping(shard) ? STATUS_RETRY : status;
 	}
 	partition_slot_link(partition, item, locator);
 	partition_note_put(partition, item, NULL);

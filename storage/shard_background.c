@@ -298,7 +298,7 @@ static uint32_t compact(struct shard *shard)
 	uint32_t moved_max =
 		item_pool_is_pressed(shard->pool) ? SLICE_RELOCATED_PRESSED : SLICE_RELOCATED_MAX;
 	uint64_t retired_max = shard->retired_bytes + ITEM_SLAB_SIZE;
-	uint32_t moved = 0;
+	uint32_t moved = 0, work;
 
 	while (moved < moved_max && shard->retired_bytes < retired_max) {
 		struct item *item = item_pool_compact_next(shard->pool, SLICE_BLOCKS_MAX);
@@ -306,9 +306,10 @@ static uint32_t compact(struct shard *shard)
 		if (!item || !relocate(shard, item))
 			break;
 		moved++;
-		shard->head.is_behind = true;
 	}
-	return moved;
+	work = moved + item_pool_is_searching(shard->pool);
+	shard->head.is_behind |= work > 0;
+	return work;
 }
 
 /* Frees as many objects as were retired since the last slice, and a few more only when thousands wait. A grace period ends

@@ -213,6 +213,44 @@ static void the_slots_of_one_tag_serve_the_next(void)
 	unit_node_destroy(&node);
 }
 
+/* The background gets a turn only when a write is put off. */
+static uint64_t fill_at_once(const struct keys *keys)
+{
+	uint64_t count = 0;
+
+	for (write_count = 0; put(keys, count); write_count = 0)
+		count++;
+	return count;
+}
+
+static void a_store_is_not_full_of_flushed_entries(void)
+{
+	struct keys keys = { .tag = NO_TAG, .value_size = 1 };
+	uint64_t count;
+
+	start_node(1, false);
+	count = fill(&keys);
+	for (uint32_t partition = 0; partition < PARTITIONS; partition++)
+		shard_flush(node.cores[0]->shard, partition, 0);
+	keys.job++;
+	CU_ASSERT(fill_at_once(&keys) * 100 >= count * 95);
+	unit_node_destroy(&node);
+}
+
+static void a_store_is_not_full_of_sparse_slabs(void)
+{
+	const struct keys small = { .tag = NO_TAG, .value_size = 8 };
+	struct item_pool_stats pool;
+
+	start_node(1, false);
+	for (uint64_t i = fill(&small); i-- > 0; write_count = 0)
+		CU_ASSERT(i % LASTING_ONE_IN == 0 || delete_key(&small, i));
+	fill_at_once(&(struct keys){ .job = 1, .tag = NO_TAG, .value_size = 1000 });
+	item_pool_stats(node.cores[0]->shard->pool, &pool);
+	CU_ASSERT(pool.bytes_in_blocks - pool.bytes_allocated < limit_bytes() / 20);
+	unit_node_destroy(&node);
+}
+
 /* ---- caches ---- */
 
 /* Reads by about Zipf 0.8 from four times the keys that fit, and stores what it misses. Returns
@@ -288,6 +326,8 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(an_old_store_holds_as_much_as_a_new_one),
 		UNIT_TEST(the_slots_of_one_tag_serve_the_next),
+		UNIT_TEST(a_store_is_not_full_of_flushed_entries),
+		UNIT_TEST(a_store_is_not_full_of_sparse_slabs),
 		UNIT_TEST(a_cache_forgets_its_small_items),
 		UNIT_TEST(a_cache_forgets_its_large_items),
 		UNIT_TEST(a_worker_with_all_writes_gets_the_memory),

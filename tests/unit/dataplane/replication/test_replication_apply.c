@@ -156,12 +156,10 @@ static void a_copy_without_memory_is_refused(void)
 	pair->is_move_target = true;
 	for (uint32_t p = 0; p < PARTITIONS; p++)
 		open_copy(pair, p);
+	/* Each write is awaited, because those behind the refused one would be refused too. */
 	while (pair->refusals == 0 && number < 200000) {
 		put(pair, number++);
-		if (number % 16 == 0) {
-			travel(pair);
-			pass_time(pair, 1);
-		}
+		settle(pair);
 	}
 	CU_ASSERT_EQUAL_FATAL(pair->refusals, 1);
 	CU_ASSERT_EQUAL(pair->copied.refusals[0].reason, WIRE_REFUSED_NO_SPACE);
