@@ -163,6 +163,11 @@ enum room_verdict room_check_judge(const struct room_check *check, struct ctl *c
 
 	if (!answer && may_move)
 		return judge_refusal(check, ctl);
+	if (!may_move && json_is_true_at(answer, "needs_moves"))
+		command_fail(
+			ctl, CTL_OK,
+			"warning: the items fit only if partitions move first, so store them as "
+			"a user with the right admin, and do not skip the check of the room");
 	if (json_is_object(node)) {
 		verdict = evicts ? ROOM_NEEDS_EVICTIONS : ROOM_LACKS;
 		command_fail(

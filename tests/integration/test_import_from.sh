@@ -98,7 +98,7 @@ test_a_second_pass_brings_changes_and_deletions() {
 	expect_outcome 0 '^the import is complete: 4 items' copy $OLD/0
 	printf '%s\n' 'set changed 2' 'del gone' 'persist lasting' 'set new 3' | old >"$WORK/output"
 	expect_outcome 0 '3 keys kept.*complete: 1 items' copy $OLD/0 --keep
-	expect_outcome 0 'gone: only the cluster.*would be copied' copy $OLD/0 --check --delete-missing
+	expect_outcome 0 'gone: only the cluster.*would be deleted.*would be copied' copy $OLD/0 --check --delete-missing
 	expect_equal "values" "$(cli mget changed gone | xargs)" "1 1"
 	expect_outcome 0 'gone: only the cluster.*and stay.*4 of them over older' copy $OLD/0
 	expect_outcome 0 '1 keys of the cluster.*were deleted' copy $OLD/0 --delete-missing

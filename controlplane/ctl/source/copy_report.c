@@ -107,6 +107,8 @@ static void print_counts(FILE *out, json_t *counts, const char *what)
 static void print_lines(const struct copy_report *report, const json_t *commands, const char *state,
 			FILE *out)
 {
+	const char *deleted = report->is_check ? ", and would be deleted" : ", and were deleted";
+
 	print_commands(out, json_value_at(commands, "missing"), "Godwit lacks this command");
 	print_commands(out, json_value_at(commands, "limited"), "");
 	print_commands(out, json_value_at(commands, "missing_for_tools"),
@@ -116,7 +118,7 @@ static void print_lines(const struct copy_report *report, const json_t *commands
 	print_counts(out, report->other_databases, "not read: the URL leaves out database ");
 	if (report->surplus > 0)
 		fprintf(out, "%" PRIu64 " keys of the cluster did not come from the source%s\n",
-			report->surplus, report->deletes ? ", and were deleted" : ", and stay");
+			report->surplus, report->deletes ? deleted : ", and stay");
 	if (report->kept > 0)
 		fprintf(out,
 			"%" PRIu64
@@ -145,9 +147,9 @@ enum ctl_exit copy_report_print(const struct copy_report *report, struct ctl *ct
 		(json_int_t)report->copied, "replaced", (json_int_t)report->replaced, "kept",
 		(json_int_t)report->kept, "expired", (json_int_t)report->expired, "left_out",
 		(json_int_t)report->left_out, "only_in_cluster", (json_int_t)report->surplus,
-		"deleted", (json_int_t)(report->deletes ? report->surplus : 0), "lacks_room",
-		report->lacks_room, "reasons", report->obstacles, "changes", report->changes,
-		"other_databases", report->other_databases, "commands", commands);
+		"deleted", (json_int_t)(report->deletes && !report->is_check ? report->surplus : 0),
+		"lacks_room", report->lacks_room, "reasons", report->obstacles, "changes",
+		report->changes, "other_databases", report->other_databases, "commands", commands);
 	enum ctl_exit code = CTL_OK;
 
 	if (ctl->output == CTL_OUTPUT_JSON)

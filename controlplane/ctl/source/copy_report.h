@@ -13,7 +13,7 @@ struct copy_report {
 	uint64_t kept;
 	uint64_t expired;
 	uint64_t left_out;
-	/* The cluster has so many keys that were not copied, or had them if 'deletes' is set. */
+	/* The cluster has so many keys that were not copied. With 'deletes', an import deletes them. */
 	uint64_t surplus;
 	bool deletes;
 	bool lacks_room;

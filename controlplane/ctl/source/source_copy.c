@@ -296,15 +296,16 @@ static enum ctl_exit settle_surplus(struct copy *copy, const struct key_entry *e
 					   .value = entry->key,
 					   .expires_at_ms = 1 };
 	const struct source_item found = unpack_key(entry);
+	const bool deletes = copy->report.deletes && !copy->report.is_check;
 
 	if (!is_surplus(copy, &found, note))
 		return CTL_OK;
 	/* A list may repeat the key. */
 	note->was_in_cluster = false;
 	if (copy->report.surplus++ < SURPLUS_NAMES_MAX)
-		name_key(copy, &found, copy->report.deletes ? "deleting it: " : "",
+		name_key(copy, &found, deletes ? "deleting it: " : "",
 			 "only the cluster has this item");
-	return copy->report.deletes ? item_writer_add(copy->writer, &expired, 0, 0) : CTL_OK;
+	return deletes ? item_writer_add(copy->writer, &expired, 0, 0) : CTL_OK;
 }
 
 static enum ctl_exit visit_page(struct copy *copy, const json_t *json, visit_fn *visit)
@@ -504,7 +505,6 @@ static enum ctl_exit copy_items(struct copy *copy)
 	    ensure_room(copy) != CTL_OK)
 		return command_fail(copy->ctl, CTL_ERROR,
 				    "the import has failed, and has stored nothing");
-	copy->report.deletes = copy->order->deletes_missing;
 	copy->writer = item_writer_create(copy->link.transfer, &copy->writes);
 	code = copy->writer ? read_sources(copy, "copied")
 			    : command_fail(copy->ctl, CTL_ERROR, "out of memory");
@@ -556,6 +556,7 @@ enum ctl_exit source_copy(struct ctl *ctl, const struct copy_order *order)
 			     .order = order,
 			     .writes.keeps_present = order->keeps_present,
 			     .report = { .is_check = order->is_check,
+					 .deletes = order->deletes_missing,
 					 .obstacles = json_array_get(counts, 0),
 					 .changes = json_array_get(counts, 1),
 					 .other_databases = json_array_get(counts, 2),
