@@ -144,6 +144,16 @@ static bool drops_a_name(X509 *next, const X509 *last)
 	return drops;
 }
 
+/* Two CAs can have the same name, so their keys are compared. */
+static bool has_another_issuer(X509 *next, X509 *last)
+{
+	const ASN1_OCTET_STRING *next_id = X509_get0_authority_key_id(next);
+	const ASN1_OCTET_STRING *last_id = X509_get0_authority_key_id(last);
+
+	return next_id && last_id ? ASN1_OCTET_STRING_cmp(next_id, last_id) != 0
+				  : X509_issuer_name_cmp(next, last) != 0;
+}
+
 /* A node starts also with a certificate that is not valid now, because its other ports and its copies are still of use. */
 static int read_tls(struct secrets_reload *reload, uint32_t ms_max, char *error)
 {
@@ -181,6 +191,13 @@ static int read_tls(struct secrets_reload *reload, uint32_t ms_max, char *error)
 			    "the new certificate lacks a name or an address of the last one: "
 			    "clients that connect by it will refuse this node",
 			    "option=%s", files.certificate.option);
+	if (reload->tls && has_another_issuer(SSL_CTX_get0_certificate(context),
+					      SSL_CTX_get0_certificate(reload->tls)))
+		log_warning(
+			reload->log, "secrets",
+			"the new certificate is from another CA than the last one: clients that "
+			"do not trust that CA will refuse this node",
+			"option=%s", files.certificate.option);
 	front_daemon_set_tls(reload->front, context);
 	admin_http_set_tls(reload->admin, context);
 	SSL_CTX_free(reload->tls);

@@ -137,8 +137,10 @@ test_a_certificate_that_drops_a_name_is_logged() {
 	echo >>"$WORK/first/node.pem"
 	wait_until 20 logged a/1 'has changed kind=certificates'
 	! logged a/1 'lacks a name' || fail "the same names draw a warning"
+	! logged a/1 'another CA' || fail "the same CA draws a warning"
 	cp "$WORK"/second/node.{pem,key} "$WORK/first"
 	wait_until 20 logged a/1 'lacks a name'
+	wait_until 20 logged a/1 'another CA'
 }
 
 test_a_handshake_holds_up_no_worker() {
