@@ -55,7 +55,7 @@ const char *refusal_advice(const struct node_refusal *refusal)
 		return "its values are too large: raise storage.value_size_max";
 	if (refusal->reason == NODE_REFUSAL_NO_MEMORY)
 		return "the key's owner or one of its replicas has no memory, which need not be "
-		       "this node: raise storage.memory where the check reports a full node";
+		       "this node: give more memory to the node that the check reports as full";
 	if (refusal->reason == NODE_REFUSAL_DENIED)
 		return "its user lacks the right or the key: change users.file";
 	if (refusal->reason != NODE_REFUSAL_FORBIDDEN)
