@@ -42,18 +42,20 @@ static uint32_t count_voters(const struct sim *sim)
 	return cluster_raft(cluster_at(sim, 0))->saved.base.voters.count;
 }
 
-/* A procedure with clones has met its situation if one of them has called a member. */
+/* A procedure with clones has met its situation if one of them has called a member. Some rounds cut
+ * the clones off, so further rounds run until then.
+ */
 static void try_rounds(enum procedure procedure, enum procedure_fault fault, uint64_t rounds)
 {
-	uint64_t calls = 0;
+	bool is_met = procedure < PROCEDURE_CLONE_SNAPSHOTS;
 
-	for (uint64_t round = 1; round <= rounds; round++) {
+	for (uint64_t round = 1; round <= (is_met ? rounds : rounds + 5); round++) {
 		struct sim_options options = { .seed = procedures_seed(procedure, fault, round) };
 
 		procedures_choose(&options);
-		calls += run(&options).clone_calls;
+		is_met |= run(&options).clone_calls > 0;
 	}
-	CU_ASSERT(calls > 0 || procedure < PROCEDURE_CLONE_SNAPSHOTS);
+	CU_ASSERT(is_met);
 }
 
 /* ---- stops ---- */
