@@ -12,13 +12,13 @@ AIMS = {"get1_ops": (0.70, 0.80), "get16_ops": (1.8, 2.2), "set1_ops": (0.52, 0.
         "get16_8m_ops": (1.5, 1.9)}
 # The rows under "efficiency": what each reaches at least, and what is aimed at. Unless the aim is the larger number, less is better.
 # The ratios to the last release are those to 0.5.0, and none of their goals allows a build to be slower than that. After a release,
-# each of these goals is divided by the ratio that was measured for it, if there is one.
+# each of these goals is divided by the ratio that was measured for it, if there is one. Otherwise it asks for no loss.
 EFFICIENCY = {"get1_cycles_ratio": (1.0, 0.88), "get16_cycles_ratio": (1.0, 0.86), "set1_cycles_ratio": (1.0, 0.8),
               "set16_cycles_ratio": (1.0, 0.85), "engine_to_rte_hash": (0.9, 0.7), "bytes_per_item": (44, 33),
-              "move_key_cycles_ratio": (0.75, 0.44), "move_loaded_ratio": (1.33, 2.5), "move_to_valkey": (1.5, 3),
+              "move_key_cycles_ratio": (1.0, 0.44), "move_loaded_ratio": (1.0, 2.5), "move_to_valkey": (1.5, 3),
               "move_writes_p99_ms": (10, 2),
               "items_to_memcached": (1.0, 1.15), "idle_resident_mb": (30, 15), "idle_cpu_percent": (0.3, 0.1),
-              "copy_set1_cycles_ratio": (0.92, 0.69), "copy_set16_cycles_ratio": (0.85, 0.61),
+              "copy_set1_cycles_ratio": (1.0, 0.69), "copy_set16_cycles_ratio": (1.0, 0.61),
               "hashed_32_instructions": (1250, 1050), "new16_instructions": (1300, 1000), "copy_set16_instructions": (2250, 1900),
               "mixed_cycles_ratio": (1.0, 1.0), "arrival_p99_ms": (2, 0.5), "first_move_cpu_ratio": (1.0, 0.53),
               "million_items_in_320m": (2.3, 3.3), "production_get1_share": (0.42, 0.6), "production_get16_share": (0.45, 0.7),

@@ -30,7 +30,7 @@ def cpu_s(nodes: Pair) -> dict[str, float]:
 
 
 def phase(step: Step) -> Figures:
-    return {"failed": sum(step[name] for name in ("lost", "unsent", "errors", "missing")), "ops_per_s": step["answered"] / step["seconds"],
+    return {"failed": sum(step[name] for name in ("lost", "unsent", "errors", "missing")), "ops_per_s": step["served"] / step["seconds"],
             "retried": step["retried"], "put_off_ops": step["retry_ops"] + step["not_owner_ops"],
             "late_share": step["late"] / max(1, step["planned"]), "get": step["get_latency_us"], "set": step["set_latency_us"]}
 

@@ -19,7 +19,7 @@ PATIENT = ["--timeout", "20s", "--late-limit", "10s"]
 
 
 def main(build: pathlib.Path) -> None:
-    rig = Rig(build, build, choose_layout(os.sched_getaffinity(0)), SECONDS, {"storage.memory": "256M"}, PATIENT)
+    rig = Rig(build, build, choose_layout(os.sched_getaffinity(0)), SECONDS, {"storage.memory": "256M"}, PATIENT, has_disks=False)
     print(f"{DATA.keys:,} values of {DATA.value_size:,} bytes move there and back; {rig.layout}", flush=True)
     with rig.memif(DATA) as rounds:
         found = rounds.beside(rounds.peak() / 2)

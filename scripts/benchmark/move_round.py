@@ -117,7 +117,7 @@ class Rounds:
         self.last_steps = {"before": before, "during": during}
         latencies = {f"{name}_{when}_us": step["latency_us"][name] for name in ("p50", "p99", "p99_9")
                      for when, step in self.last_steps.items()}
-        return {"offered_per_s": rate, "requests_per_s": during["answered"] / during["seconds"], "mb_per_s": self.mb(speed.keys_per_s),
+        return {"offered_per_s": rate, "requests_per_s": during["served"] / during["seconds"], "mb_per_s": self.mb(speed.keys_per_s),
                 "keys_per_s": speed.keys_per_s, "slice_share": speed.slice_share, **latencies, "stolen_ms": stolen_during_ms,
                 "moves": speed.moved.share, "seconds": speed.moved.seconds, "max_during_us": during["latency_us"]["max"],
                 "slice_p99_9_us": quantile_us("godwit_move_slice_seconds", 0.999, metrics, after),
@@ -148,7 +148,7 @@ class GodwitRounds(Rounds):
         self.begin("peak")
         time.sleep(PEAK_S)
         step = self.load.tell("pause")
-        return float(step["answered"] / step["seconds"])
+        return float(step["served"] / step["seconds"])
 
     def peak(self) -> float:
         """The lower of two, for a move passes through both: with all partitions on one node, and with half on each."""

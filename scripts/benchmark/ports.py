@@ -101,7 +101,7 @@ def beside_a_move(run: Run) -> dict[str, float]:
         load.tell("peak")
         time.sleep(2 * WARMUP_S)
         peak = load.tell("pause")
-        rate = peak["answered"] / peak["seconds"] / 4
+        rate = peak["served"] / peak["seconds"] / 4
         load.tell(f"rate {rate:.0f}")
         time.sleep(2 * WARMUP_S)
         before = load.tell("mark")

@@ -33,6 +33,7 @@ class Load:
         if not line.startswith(b"{"):
             raise Failed(f"the generator ended early:\n{(line + self.unread).decode()}{self.log.read_text(errors='replace')}")
         step: Step = json.loads(line)
+        step["served"] = step.get("answered", 0) - step.get("errors", 0)
         self.wrong += step["wrong"] + step["stale"] + step["missing"]
         return step
 

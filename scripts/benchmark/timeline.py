@@ -31,7 +31,7 @@ def through_a_move(rounds: GodwitRounds, rate: float) -> Figures:
         from_s = intervals[-1]["from_s"] + intervals[-1]["seconds"] if intervals else 0.0
         if time.monotonic() - start >= from_s + INTERVAL_S:
             step = rounds.load.tell("mark")
-            intervals.append({"from_s": from_s, "seconds": step["seconds"], "ops_per_s": step["answered"] / step["seconds"],
+            intervals.append({"from_s": from_s, "seconds": step["seconds"], "ops_per_s": step["served"] / step["seconds"],
                               "latency_us": step["latency_us"]})
             moved.append((time.monotonic() - start, len(target.owned())))
         return True

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Has what the files of tcp_load share. Any failure ends the program, so no error is ever counted as
+/* Has what the files of tcp_load share. No error is ever counted as
  * throughput. Each group has a thread, and these only read 'struct load'.
  */
 #ifndef TESTS_BENCH_TCP_LOAD_LOAD_H
