@@ -562,9 +562,9 @@ bool item_pool_is_pressed(const struct item_pool *pool)
 	return pool->slabs_wanted > 0 && pool->slabs_wanted > item_memory_slabs_free(pool->memory);
 }
 
-bool item_pool_is_draining(const struct item_pool *pool)
+bool item_pool_will_free_slab(struct item_pool *pool)
 {
-	return pool->draining_count > 0;
+	return pool->draining_count > 0 || next_sunken(pool);
 }
 
 bool item_pool_is_searching(const struct item_pool *pool)

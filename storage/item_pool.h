@@ -89,8 +89,8 @@ void item_pool_want_slabs(struct item_pool *pool, uint32_t count);
 /* Whether fewer are free than are wanted. */
 bool item_pool_is_pressed(const struct item_pool *pool);
 
-/* Whether compaction is emptying a slab, which will then be free. */
-bool item_pool_is_draining(const struct item_pool *pool);
+/* Whether compaction is emptying a slab, or is about to begin with one. */
+bool item_pool_will_free_slab(struct item_pool *pool);
 
 /* Whether item_pool_compact_next() has returned NULL only because it had passed 'block_max' blocks. */
 bool item_pool_is_searching(const struct item_pool *pool);

@@ -425,7 +425,7 @@ enum status shard_refusal(const struct shard *shard)
 	/* Whichever worker of a cache holds the slabs evicts, also for a worker that has no item. */
 	if ((shard->policy == EVICTION_ON && item_memory_slab_count(shard->memory) > 0) ||
 	    shard_is_sweeping(shard) || shard->loan.awaits_compaction ||
-	    item_pool_is_draining(shard->pool) || item_memory_is_returning(shard->memory))
+	    item_pool_will_free_slab(shard->pool) || item_memory_is_returning(shard->memory))
 		return STATUS_RETRY;
 	return shard->retired_bytes + shard->held_bytes + large_reads_bytes(shard->reads) >=
 			       shard->refused_size

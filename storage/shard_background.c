@@ -29,7 +29,7 @@
 #define CATCH_UP_WORK 64u
 /* Work that is behind gets this part of the time that requests take. */
 #define CATCH_UP_SHARE 8u
-/* Freeing is behind when this part of the shard's memory waits for it. */
+/* Freeing is behind when this part of the shard's memory waits for it, or a slab's worth while no slab is free. */
 #define RETIRED_SHARE 16u
 
 /* A shard counts as full so long after it had to evict. */
@@ -346,7 +346,9 @@ void shard_set_item_shift(struct shard *shard, uint64_t shift_ms)
 
 static bool is_freeing_behind(const struct shard *shard)
 {
-	return shard->retired_bytes > shard->memory_share / RETIRED_SHARE;
+	return shard->retired_bytes > shard->memory_share / RETIRED_SHARE ||
+	       (shard->retired_bytes > ITEM_SLAB_SIZE &&
+		item_memory_slabs_free(shard->memory) == 0);
 }
 
 uint32_t shard_background(struct shard *shard, uint64_t now_ms, uint32_t work_max)
