@@ -173,6 +173,7 @@ test_the_least_memory_limit_of_the_last_release_suffices() {
 	net_create a
 	for port in resp.listen=127.0.0.1:6379 memcached.listen=127.0.0.1:11211 cluster.listen=127.0.0.1:7790; do
 		options=(--check-config --set data.port.kind=socket --set "$port" --set tcp.connections=50000)
+		[[ $port != cluster.* ]] || options+=(--set cluster.insecure_bus=on --set data.address=127.0.0.1)
 		least=$(in_net a "$OLD_GODWITD" "${options[@]}" --set node.memory_max=20M 2>&1 | grep -oP 'at least \K[0-9]+M' || true)
 		in_net a "$GODWITD" "${options[@]}" --set node.memory_max="$least" >"$WORK/output" 2>&1 || fail "$least is refused with $port"
 	done
