@@ -47,7 +47,8 @@ static uint32_t fill_max(const struct index_shrink *shrink, const struct index_s
 /* A cache will fill its memory again, and would then have to evict to build a table. But a worker
  * whose share has gone to the others will not get it back soon.
  */
-static uint32_t capacity_when_full(struct index_budget budget, const struct index_shrink_facts *facts)
+static uint32_t capacity_when_full(struct index_budget budget,
+				   const struct index_shrink_facts *facts)
 {
 	budget.item_bytes =
 		MIN(budget.item_bytes, facts->free_bytes + 4 * facts->entries * facts->item_size);
