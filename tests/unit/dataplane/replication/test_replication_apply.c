@@ -148,24 +148,28 @@ static void eviction_goes_with_the_owner(void)
 }
 
 /* The target of a move without backups cannot hold the owner's writes back. It says so, and the other copies go on. */
-static void a_copy_without_memory_is_refused(void)
+/* Returns how many copies were refused. All others must still be equal to their partitions. */
+static uint32_t overfill_in_batches(uint32_t batch_size)
 {
+	uint32_t refusals;
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)4 << 20, EVICTION_NONE);
 	uint64_t number = 0;
 
 	pair->is_move_target = true;
 	for (uint32_t p = 0; p < PARTITIONS; p++)
 		open_copy(pair, p);
-	/* Each write is awaited, because those behind the refused one would be refused too. */
 	while (pair->refusals == 0 && number < 200000) {
 		put(pair, number++);
-		settle(pair);
+		if (number % batch_size == 0) {
+			travel(pair);
+			pass_time(pair, 1);
+		}
 	}
-	CU_ASSERT_EQUAL_FATAL(pair->refusals, 1);
-	CU_ASSERT_EQUAL(pair->copied.refusals[0].reason, WIRE_REFUSED_NO_SPACE);
-	for (uint32_t p = 0; p < PARTITIONS; p++) {
-		if (p == pair->copied.refusals[0].partition)
-			replication_feed_close(&pair->feeds[p]);
+	/* The later writes of the same batch may have found no memory either. */
+	refusals = pair->refusals;
+	for (uint32_t i = 0; i < pair->copied.refusal_count; i++) {
+		CU_ASSERT_EQUAL(pair->copied.refusals[i].reason, WIRE_REFUSED_NO_SPACE);
+		replication_feed_close(&pair->feeds[pair->copied.refusals[i].partition]);
 	}
 	settle(pair);
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
@@ -173,6 +177,13 @@ static void a_copy_without_memory_is_refused(void)
 			compare_partition(pair, p);
 	}
 	pair_end(pair);
+	return refusals;
+}
+
+static void a_copy_without_memory_is_refused(void)
+{
+	CU_ASSERT_EQUAL(overfill_in_batches(1), 1);
+	CU_ASSERT(overfill_in_batches(16) > 1);
 }
 
 /* Returns the number of items. */
