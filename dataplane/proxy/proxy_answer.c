@@ -229,7 +229,10 @@ static void take_reply(struct proxy *proxy, struct proxy_request *request)
 		/* During a move, two nodes may each name the other as the owner for a while. */
 		if (has_owner(proxy, request))
 			proxy_extend_deadline(proxy, request);
-		take_refusal(proxy, request, REFUSED_WAIT_MS);
+		take_refusal(proxy, request,
+			     request->datagram->map_version == route_of(proxy)->map_version
+				     ? REFUSED_WAIT_MS
+				     : 0);
 		break;
 	case WIRE_UNAVAILABLE:
 		if ((is_control(proxy) && !route_of(proxy)->keeps_copies) ||

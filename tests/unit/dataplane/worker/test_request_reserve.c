@@ -174,11 +174,30 @@ static void the_other_clients_of_a_node_do_not_wait(void)
 	story_end(&story);
 }
 
+static void a_hand_over_parks_no_operation_of_another_partition(void)
+{
+	uint32_t moving;
+
+	begin();
+	moving = core_partition_of(story.node.shared, (const uint8_t *)"k", 1);
+	CU_ASSERT_NOT_EQUAL(core_partition_of(story.node.shared, (const uint8_t *)"x", 1), moving);
+	unit_node_set_access(&story.node, moving, ROUTE_PARKED);
+	request('A', "kx", 0);
+	request('B', "XK", 0);
+	request('C', "Kk", 0);
+	request('D', "KX", 1u << 1); /* X has to follow K. */
+	expect_after(1, "Ar+B+rDrr");
+	unit_node_set_access(&story.node, moving, ROUTE_BY_OWNER);
+	expect_after(0, "C++");
+	story_end(&story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(only_writes_of_the_key_wait_for_its_holder),
 		UNIT_TEST(waiting_writes_run_between_two_holders),
+		UNIT_TEST(a_hand_over_parks_no_operation_of_another_partition),
 		UNIT_TEST(a_reservation_ends_by_its_time),
 		UNIT_TEST(a_request_waits_for_one_key_only),
 		UNIT_TEST(a_request_of_several_batches_waits_too),
