@@ -219,13 +219,28 @@ bool replication_feed_has_room(const struct replication_feed *feed)
 	       replication_stream_room_max(feed->stream) / 2;
 }
 
+bool replication_feed_is_backed_up(const struct replication_feed *feed, uint32_t share)
+{
+	return feed->slows_writers && feed->partition &&
+	       (replication_stream_stats(feed->stream)->backlog >
+			replication_stream_backlog_max(feed->stream, true) / share ||
+		replication_stream_is_cramped(feed->stream, 2));
+}
+
+/* Parts of large values may fill only half of a stream, so they cannot starve other writes. */
+static bool takes_part(const struct replication_feed *feed)
+{
+	if (!feed->is_needed)
+		return !replication_feed_is_backed_up(feed, 2);
+	return replication_feed_has_room(feed) && !replication_stream_is_unheard(feed->stream);
+}
+
 static bool have_all_room(const struct partition_listener *listener)
 {
 	const struct replication_feed *feed =
 		(const struct replication_feed *)(const void *)listener;
 
-	while (feed && (!feed->is_needed || (replication_feed_has_room(feed) &&
-					     !replication_stream_is_unheard(feed->stream))))
+	while (feed && takes_part(feed))
 		feed = feed->next;
 	return !feed;
 }
@@ -259,6 +274,8 @@ static bool has_backlog(const struct replication_feed *feed, uint32_t share, boo
 	uint64_t backlog = replication_stream_stats(feed->stream)->backlog;
 	bool gives_way = may_give_way && feed->rescans < REPLICATION_FEED_YIELDING_SCANS;
 
+	if (feed->slows_writers)
+		return false;
 	return backlog > feed->backlog_max / share ||
 	       backlog > replication_stream_backlog_max(feed->stream, gives_way) / share ||
 	       replication_stream_is_cramped(feed->stream, 2);

@@ -19,9 +19,10 @@
  * and removals, which the copy merges with the batches. After it, it carries every write in order
  * (partition_listener.h).
  *
- * No write waits for a copy that no reply waits for. When the stream is backed up during a full
+ * At first no write waits for a copy that no reply waits for. When the stream is backed up during a full
  * sync, the feed leaves items out, and another scan finds them by their versions. Removals cannot
- * be found, so the stream keeps room for them; without it the feed is broken.
+ * be found, so the stream keeps room for them; without it the feed is broken. A backup that
+ * cannot get in step that way slows the partition's writers instead.
  *
  * Thread safety: the partition's worker alone.
  */
@@ -40,6 +41,8 @@ struct replication_feed {
 	uint64_t removed;
 	/* Replies wait for this copy, and writes wait for room in its stream. */
 	bool is_needed;
+	/* The feed leaves nothing out, and writes are answered RETRY while it is backed up. */
+	bool slows_writers;
 	/* A write found no room in the stream: the copy lacks it. */
 	bool is_broken;
 
@@ -76,6 +79,9 @@ bool replication_feed_has_drained(const struct replication_feed *feed);
 void replication_feed_sync_again(struct replication_feed *feed);
 /* Ends the full sync. From now on the feed carries every write in order. */
 void replication_feed_end_sync(struct replication_feed *feed);
+
+/* Returns whether the feed slows its writers, and has a backlog of 1/'share' of its stream's size. */
+bool replication_feed_is_backed_up(const struct replication_feed *feed, uint32_t share);
 
 /* Returns whether half of the stream is free. */
 bool replication_feed_has_room(const struct replication_feed *feed);

@@ -58,7 +58,7 @@ static inline bool replication_covers(const struct core *core, const struct requ
 	return unlikely(core->has_backups) && request->has_dedup_slot;
 }
 
-/* Refuses operation 'i' of the batch if a backup's lease is over, and notes whether memory may be
+/* Refuses operation 'i' of the batch if a backup's lease is over or a new backup lags, and notes whether memory may be
  * short. After the lease a backup may own the partition and have a client send its write anew,
  * which this node must not execute twice.
  */
@@ -68,8 +68,11 @@ static inline void replication_before_write(struct core *core, uint32_t i)
 	struct request_op *op = &core->batch.ops[i];
 
 	if (likely(core->now_ms < core->replication->writable_until_ms &&
-		   !core->replication->is_full))
+		   !core->replication->is_full && core->replication->slowing_count == 0))
 		return;
+	if (op->refusal == WIRE_OK && wire_opcode_rule(op->wire.opcode)->is_write &&
+	    replication_send_is_backed_up(core, partition))
+		op->refusal = WIRE_RETRY;
 	if (likely(op->refusal == WIRE_OK))
 		op->refusal = (uint8_t)replication_send_judge_lease(core, partition);
 	core->may_be_full |= replication_send_may_be_full(core, partition);

@@ -199,6 +199,13 @@ static const struct route_peer *peer_of(struct core *core, struct stream_slot *s
 
 /* ---- copies ---- */
 
+static void slow_writers(struct replication *replication, struct copy_out *out, bool slows)
+{
+	replication->slowing_count -= out->feed.slows_writers;
+	replication->slowing_count += slows;
+	out->feed.slows_writers = slows;
+}
+
 void replication_send_need(struct core *core, struct copy_out *out)
 {
 	struct replication *replication = core->replication;
@@ -209,6 +216,7 @@ void replication_send_need(struct core *core, struct copy_out *out)
 	__atomic_store_n(&replication->leased_until_ms, 0, __ATOMIC_RELEASE);
 	__atomic_store_n(&replication->told[out->feed.name.partition], 0, __ATOMIC_RELEASE);
 	out->is_needed = out->feed.is_needed = true;
+	slow_writers(replication, out, false);
 	out->needed_turn = replication->turn;
 	out->marked_version = partition_version(out->feed.partition);
 	out->marked_turn = replication->turn;
@@ -247,6 +255,7 @@ bool replication_send_open(struct core *core, struct partition *partition,
 		replication_send_need(core, out);
 	} else {
 		replication_feed_begin_sync(&out->feed, replication->settings.backlog_max);
+		slow_writers(replication, out, command->slows_writers);
 		out->queried_next = query_list_first(replication->queried, command->partition);
 		answer_log_confirm(
 			replication_apply_answers(replication->apply, command->partition),
@@ -291,6 +300,7 @@ void replication_send_end(struct core *core, struct copy_out *out)
 	stream_slot->ended_ms = core->now_ms;
 	replication->open_count--;
 	out->is_needed = false;
+	slow_writers(replication, out, false);
 	out->stream_slot = STREAM_SLOT_NONE;
 	set_state(replication, out, COPY_NONE);
 	while (outs->slot_end > 0 && !is_open(&outs->slots[outs->slot_end - 1]))
@@ -342,6 +352,17 @@ enum wire_status replication_send_judge_lease(const struct core *core, uint32_t 
 		status = WIRE_RETRY;
 	}
 	return status;
+}
+
+bool replication_send_is_backed_up(const struct core *core, uint32_t partition)
+{
+	const struct copy_outs *outs = &core->replication->out[partition];
+
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (replication_feed_is_backed_up(&out->feed, 1))
+			return true;
+	}
+	return false;
 }
 
 void replication_send_end_leases(struct core *core)
@@ -611,6 +632,7 @@ void replication_send_synced(struct core *core, struct copy_out *out,
 		replication_feed_end_sync(&out->feed);
 		send_check(core, out);
 	} else if (command->is_ok) {
+		slow_writers(core->replication, out, command->slows_writers);
 		replication_feed_sync_again(&out->feed);
 	}
 }

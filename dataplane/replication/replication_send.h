@@ -35,6 +35,8 @@ bool replication_send_is_leased(const struct core *core, const struct copy_out *
  * be the owner by then.
  */
 enum wire_status replication_send_judge_lease(const struct core *core, uint32_t partition);
+/* Returns whether the partition's writes must wait for a new backup that slows its writers. */
+bool replication_send_is_backed_up(const struct core *core, uint32_t partition);
 /* Is called when the clock has moved. If a stream's lease is over, this clears replication->told,
  * so that no reply skips the check for backups.
  */

@@ -23,6 +23,7 @@ static uint8_t payload[2048];
 static struct wire_reply_op reply;
 static bool withholds;           /* all that the backup sends to the owner */
 static bool is_backup_old;       /* it does not say that it knows PUT_ANSWERED */
+static bool slows_writers;       /* of the next copy */
 static uint8_t added_flags;      /* to those of the backup's COPIED */
 static uint32_t answered_count;  /* such records */
 static uint32_t answer_size_max; /* of the values of ANSWER records */
@@ -78,6 +79,7 @@ static inline void order(uint32_t node, enum partition_command_kind kind)
 		.kind = kind,
 		.partition = partition,
 		.copy = 1,
+		.slows_writers = slows_writers,
 		.token = cluster.nodes[OWNER].route->peers[BACKUP].token_out,
 		.ipv4 = UNIT_NODE_IPV4 + (node == OWNER ? BACKUP : OWNER),
 	};
@@ -131,7 +133,7 @@ static inline void begin_alone(void)
 	unit_cluster_create(&cluster, 2, 1);
 	cluster.keeps_copies = cluster.holds_delayed = true;
 	cluster.decide = decide;
-	withholds = false;
+	withholds = slows_writers = false;
 	added_flags = 0;
 	answer_size_max = answered_count = 0;
 	partition = wire_partition_of(KEY, 1, UNIT_CLUSTER_PARTITIONS);

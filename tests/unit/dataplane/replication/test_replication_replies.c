@@ -201,9 +201,36 @@ static void a_slew_adds_nothing_to_the_known_time(void)
 	CU_ASSERT_EQUAL(find_reach_ms(240, 0), 3000);
 }
 
+static void a_new_backup_that_lags_slows_writers_but_not_readers(void)
+{
+	static char value[1000];
+	uint32_t count = 0;
+
+	memset(value, 'v', sizeof(value) - 1);
+	begin_alone();
+	slows_writers = true;
+	order(BACKUP, PARTITION_BEGIN_COPY);
+	order(OWNER, PARTITION_COPY_TO);
+	withholds = true;
+	do {
+		CU_ASSERT_FATAL(ask(unit_operation(WIRE_SET, KEY, value)));
+	} while (reply.status == WIRE_OK && ++count < 500);
+	CU_ASSERT(count > 50 && reply.status == WIRE_RETRY);
+	CU_ASSERT(ask(unit_operation(WIRE_GET, KEY, NULL)) && reply.status == WIRE_OK);
+	withholds = cluster.holds_delayed = false;
+	pass(1000);
+	CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "last")) && reply.status == WIRE_OK);
+	/* No write was left to another scan, so the copy is whole at once. */
+	order(OWNER, PARTITION_COPY_SYNCED);
+	order(OWNER, PARTITION_COPY_NEED);
+	CU_ASSERT_EQUAL(cluster.nodes[OWNER].cores[0]->replication->slowing_count, 0);
+	unit_cluster_destroy(&cluster);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(a_new_backup_that_lags_slows_writers_but_not_readers),
 		UNIT_TEST(a_repeated_write_waits_like_the_first),
 		UNIT_TEST(a_miss_waits_for_the_removal),
 		UNIT_TEST(a_former_owner_drops_waiting_replies),
