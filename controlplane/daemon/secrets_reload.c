@@ -14,11 +14,14 @@
 #include "controlplane/config/memcached_users.h"
 #include "controlplane/config/options_tls.h"
 #include "controlplane/config/users_file.h"
+#include "controlplane/util/timed_read.h"
 #include "dataplane/dataplane.h"
 
 /* A file that cannot be used is tried at each of the first looks, and then now and again, since its reading may fail only for a time. */
 #define FIRST_LOOKS 5u
 #define LOOKS_BETWEEN_TRIES 30u
+/* While other threads read the files, the control thread looks for their end at this interval. */
+#define READING_US 1000
 
 /* Each kind has a function that returns 0, or -errno after writing into 'error' why nothing has changed. */
 
@@ -29,8 +32,9 @@ static int reload_keys(struct secrets_reload *reload, char *error)
 
 	if (!config->key_file[0])
 		return 0;
-	result = reload->is_ordered ? cluster_reload_keys(reload->cluster, error)
-				    : cluster_follow_key_file(reload->cluster, error);
+	result = reload->reading[SECRET_KEYS] == SECRET_ORDERED
+			 ? cluster_reload_keys(reload->cluster, error)
+			 : cluster_follow_key_file(reload->cluster, error);
 	reload->read_keys = config->keys;
 	return result;
 }
@@ -238,11 +242,10 @@ static const struct {
 static bool reload_kind(struct secrets_reload *reload, enum secret_kind kind, bool is_repetition)
 {
 	char error[CLUSTER_ERROR_SIZE] = "";
-	const uint64_t begin_ms = world_now_ms(reload->log->world);
 	bool is_done = kinds[kind].reload(reload, error) == 0;
 
 	reload->has_hung[kind] =
-		world_now_ms(reload->log->world) + 1 >= begin_ms + SECRET_FILE_RUNNING_MS;
+		world_now_ms(reload->log->world) + 1 >= reload->reading_ms + SECRET_FILE_RUNNING_MS;
 	if (!is_done && !(is_repetition && strcmp(error, reload->problems[kind]) == 0))
 		log_warning(reload->log, "secrets",
 			    "cannot use a file: the node keeps the keys, the token, the users and "
@@ -253,6 +256,49 @@ static bool reload_kind(struct secrets_reload *reload, enum secret_kind kind, bo
 	return is_done;
 }
 
+/* Has other threads read the wanted files, because the control thread must not wait for a disk. */
+static void begin_reading(struct secrets_reload *reload)
+{
+	if (evtimer_pending(reload->timer, NULL))
+		return;
+	memcpy(reload->reading, reload->wanted, sizeof(reload->reading));
+	memset(reload->wanted, 0, sizeof(reload->wanted));
+	reload->reading_ms = world_now_ms(reload->log->world);
+	for (uint32_t i = 0; i < FILE_COUNT; i++) {
+		const char *path = (const char *)reload->options + files[i].path_offset;
+
+		if (reload->reading[files[i].kind] == SECRET_UNWANTED || !path[0])
+			continue;
+		timed_read_ahead(path,
+				 files[i].kind == SECRET_TLS ? TLS_FILE_SIZE_MAX
+							     : SECRET_FILE_SIZE_MAX,
+				 SECRET_FILE_RUNNING_MS);
+		evtimer_add(reload->timer, (&(struct timeval){ 0, READING_US }));
+	}
+}
+
+static void on_timer(evutil_socket_t fd, short events, void *context)
+{
+	struct secrets_reload *reload = context;
+
+	(void)fd;
+	(void)events;
+	if (!timed_read_is_ready()) {
+		evtimer_add(reload->timer, (&(struct timeval){ 0, READING_US }));
+		return;
+	}
+	for (enum secret_kind kind = 0; kind < SECRET_KINDS; kind++) {
+		const enum secret_cause cause = reload->reading[kind];
+
+		if (cause != SECRET_UNWANTED &&
+		    reload_kind(reload, kind, cause == SECRET_RETRIED) && cause != SECRET_ORDERED)
+			log_info(reload->log, "secrets", "uses a file that has changed", "kind=%s",
+				 kinds[kind].name);
+	}
+	timed_read_forget();
+	begin_reading(reload);
+}
+
 static void on_hangup(evutil_socket_t signal, short events, void *context)
 {
 	struct secrets_reload *reload = context;
@@ -260,10 +306,9 @@ static void on_hangup(evutil_socket_t signal, short events, void *context)
 	(void)signal;
 	(void)events;
 	log_info(reload->log, "secrets", "SIGHUP: reading keys and token again");
-	reload->is_ordered = true;
 	for (enum secret_kind kind = 0; kind < SECRET_KINDS; kind++)
-		reload_kind(reload, kind, false);
-	reload->is_ordered = false;
+		reload->wanted[kind] = SECRET_ORDERED;
+	begin_reading(reload);
 }
 
 static void log_refusals(struct secrets_reload *reload)
@@ -328,12 +373,11 @@ void secrets_reload_look(struct secrets_reload *reload)
 		has_changed[files[i].kind] |= changed >> i & 1;
 	for (enum secret_kind kind = 0; kind < SECRET_KINDS; kind++) {
 		reload->looks[kind] = has_changed[kind] ? 0 : reload->looks[kind] + 1;
-		if (!(has_changed[kind] || is_worth_another_try(reload, kind)) ||
-		    !reload_kind(reload, kind, !has_changed[kind]))
-			continue;
-		log_info(reload->log, "secrets", "uses a file that has changed", "kind=%s",
-			 kinds[kind].name);
+		if (reload->wanted[kind] == SECRET_UNWANTED &&
+		    (has_changed[kind] || is_worth_another_try(reload, kind)))
+			reload->wanted[kind] = has_changed[kind] ? SECRET_CHANGED : SECRET_RETRIED;
 	}
+	begin_reading(reload);
 }
 
 int secrets_reload_open(struct secrets_reload *reload, char *error)
@@ -367,8 +411,9 @@ void secrets_reload_close(struct secrets_reload *reload)
 
 int secrets_reload_start(struct secrets_reload *reload, struct event_base *base)
 {
+	reload->timer = evtimer_new(base, on_timer, reload);
 	reload->event = evsignal_new(base, SIGHUP, on_hangup, reload);
-	if (reload->event && evsignal_add(reload->event, NULL) == 0)
+	if (reload->timer && reload->event && evsignal_add(reload->event, NULL) == 0)
 		return 0;
 	secrets_reload_stop(reload);
 	return -ENOMEM;
@@ -376,6 +421,10 @@ int secrets_reload_start(struct secrets_reload *reload, struct event_base *base)
 
 void secrets_reload_stop(struct secrets_reload *reload)
 {
+	if (reload->timer)
+		event_free(reload->timer);
+	reload->timer = NULL;
+	timed_read_forget();
 	if (!reload->event)
 		return;
 	log_flushes(reload);

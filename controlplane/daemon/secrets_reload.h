@@ -21,6 +21,14 @@ enum secret_kind {
 	SECRET_KINDS,
 };
 
+/* These are the reasons to read the files of a kind. */
+enum secret_cause {
+	SECRET_UNWANTED,
+	SECRET_RETRIED,
+	SECRET_CHANGED,
+	SECRET_ORDERED, /* by SIGHUP */
+};
+
 /* Thread safety: the control thread owns it. */
 struct secrets_reload {
 	/* Borrowed; the caller sets these before secrets_reload_open(): */
@@ -36,10 +44,14 @@ struct secrets_reload {
 	struct users *users;         /* of both files; NULL = there are none */
 	struct bus_keys ticket_keys; /* that the data plane has */
 	struct bus_keys read_keys;   /* in force when their file was last read */
-	bool is_ordered;             /* SIGHUP has asked for this reading */
 	struct refusal_log refusals[CORE_REFUSAL_KINDS]; /* of the data port */
 	struct file_watch *watch;
 	struct event *event;
+	/* These kinds are read next, and these have been read since 'reading_ms', while 'timer' is set. */
+	enum secret_cause wanted[SECRET_KINDS];
+	enum secret_cause reading[SECRET_KINDS];
+	uint64_t reading_ms;
+	struct event *timer;
 	char problems[SECRET_KINDS][CLUSTER_ERROR_SIZE]; /* why the last reading failed; or "" */
 	uint32_t looks[SECRET_KINDS]; /* since the files of that kind have changed */
 	bool has_hung[SECRET_KINDS];  /* the last reading; each such one leaves a thread behind */

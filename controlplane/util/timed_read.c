@@ -16,6 +16,8 @@
 #include "storage/thread_start.h"
 
 struct reading {
+	struct reading *next; /* in 'ahead' */
+	pthread_t thread;
 	char *path;
 	struct timespec until; /* of CLOCK_MONOTONIC */
 	size_t size_max;
@@ -26,6 +28,9 @@ struct reading {
 	bool is_left;   /* to its thread, which then frees it */
 	uint8_t bytes[];
 };
+
+/* These are the readings that this thread has begun by timed_read_ahead(). */
+static __thread struct reading *ahead;
 
 /* One more byte than may be there shows that there is more. */
 static ssize_t read_whole(struct reading *reading, int fd)
@@ -78,7 +83,8 @@ static void *read_file(void *argument)
 	return NULL;
 }
 
-static struct reading *create_reading(const char *path, size_t size_max, uint32_t ms_max)
+/* Returns NULL if there is no memory, or no thread. */
+static struct reading *begin_reading(const char *path, size_t size_max, uint32_t ms_max)
 {
 	struct reading *reading = calloc(1, sizeof(*reading) + size_max + 1);
 
@@ -88,21 +94,21 @@ static struct reading *create_reading(const char *path, size_t size_max, uint32_
 	reading->path = strdup(path);
 	reading->size_max = size_max;
 	reading->until = deadline_after_ms(ms_max);
-	if (reading->path)
+	if (reading->path && thread_start(&reading->thread, read_file, reading) == 0)
 		return reading;
 	free_reading(reading);
 	return NULL;
 }
 
 /* Whether the thread has ended in time; else the reading is its own from here on. */
-static bool wait_for(struct reading *reading, pthread_t thread)
+static bool wait_for(struct reading *reading)
 {
 	const struct timespec until = reading->until;
 	bool has_ended;
 
-	if (pthread_clockjoin_np(thread, NULL, CLOCK_MONOTONIC, &until) == 0)
+	if (pthread_clockjoin_np(reading->thread, NULL, CLOCK_MONOTONIC, &until) == 0)
 		return true;
-	pthread_detach(thread);
+	pthread_detach(reading->thread);
 	pthread_mutex_lock(&reading->lock);
 	has_ended = reading->has_ended;
 	reading->is_left = !has_ended;
@@ -110,26 +116,69 @@ static bool wait_for(struct reading *reading, pthread_t thread)
 	return has_ended;
 }
 
+static struct reading *take_ahead(const char *path, size_t size_max)
+{
+	for (struct reading **link = &ahead; *link; link = &(*link)->next) {
+		struct reading *reading = *link;
+
+		if (reading->size_max == size_max && strcmp(reading->path, path) == 0) {
+			*link = reading->next;
+			return reading;
+		}
+	}
+	return NULL;
+}
+
 ssize_t timed_read(const char *path, void *bytes, size_t size_max, uint32_t ms_max,
 		   struct stat *about)
 {
-	struct reading *reading = create_reading(path, size_max, ms_max);
-	pthread_t thread;
+	struct reading *reading =
+		take_ahead(path, size_max) ?: begin_reading(path, size_max, ms_max);
 	ssize_t result;
 
 	if (!reading)
 		return -ENOMEM;
-	result = thread_start(&thread, read_file, reading);
-	if (result == 0) {
-		if (!wait_for(reading, thread))
-			return -ETIMEDOUT;
-		result = reading->result;
-		*about = reading->about;
-		if (result > 0)
-			memcpy(bytes, reading->bytes, (size_t)result);
-		if (result > 0 && S_ISFIFO(about->st_mode))
-			pipe_copy_keep(path, bytes, (size_t)result);
-	}
+	if (!wait_for(reading))
+		return -ETIMEDOUT;
+	result = reading->result;
+	*about = reading->about;
+	if (result > 0)
+		memcpy(bytes, reading->bytes, (size_t)result);
+	if (result > 0 && S_ISFIFO(about->st_mode))
+		pipe_copy_keep(path, bytes, (size_t)result);
 	free_reading(reading);
 	return result;
+}
+
+void timed_read_ahead(const char *path, size_t size_max, uint32_t ms_max)
+{
+	struct reading *reading = begin_reading(path, size_max, ms_max);
+
+	if (!reading)
+		return;
+	reading->next = ahead;
+	ahead = reading;
+}
+
+bool timed_read_is_ready(void)
+{
+	bool is_ready = true;
+
+	for (struct reading *reading = ahead; reading; reading = reading->next) {
+		pthread_mutex_lock(&reading->lock);
+		is_ready &= reading->has_ended || deadline_ms_left(&reading->until) == 0;
+		pthread_mutex_unlock(&reading->lock);
+	}
+	return is_ready;
+}
+
+void timed_read_forget(void)
+{
+	while (ahead) {
+		struct reading *reading = ahead;
+
+		ahead = reading->next;
+		if (wait_for(reading))
+			free_reading(reading);
+	}
 }

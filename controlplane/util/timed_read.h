@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_UTIL_TIMED_READ_H
 #define CONTROLPLANE_UTIL_TIMED_READ_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/stat.h>
@@ -16,5 +17,13 @@
  */
 ssize_t timed_read(const char *path, void *bytes, size_t size_max, uint32_t ms_max,
 		   struct stat *about);
+
+/* These let an event loop read without waiting. It begins each file with timed_read_ahead(), and
+ * asks timed_read_is_ready() now and then. Once that is true, its timed_read() of the same path and
+ * size returns at once. timed_read_forget() discards the files that it has not read.
+ */
+void timed_read_ahead(const char *path, size_t size_max, uint32_t ms_max);
+bool timed_read_is_ready(void);
+void timed_read_forget(void);
 
 #endif
