@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <pthread.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -119,21 +118,14 @@ void kept_daemon_load(const struct kept_file_options *options, const char *snaps
 	fclose(file);
 }
 
-static void *close_file(void *file)
-{
-	fclose(file);
-	return NULL;
-}
-
 void kept_daemon_remove(const char *snapshot)
 {
 	char path[PATH_MAX];
 	FILE *file = open_beside(snapshot, false, path);
-	pthread_t thread;
 
-	if (file && kept_magic_read(file) && unlink(path) == 0 &&
-	    pthread_create(&thread, NULL, close_file, file) == 0)
-		pthread_detach(thread);
-	else if (file)
-		fclose(file);
+	if (!file)
+		return;
+	if (kept_magic_read(file))
+		unlink(path);
+	fclose(file);
 }

@@ -17,7 +17,7 @@ void kept_daemon_save(const struct kept_file_options *options, const char *snaps
 void kept_daemon_load(const struct kept_file_options *options, const char *snapshot,
 		      struct partition_set *loaded);
 
-/* Removes the file if there is one. Another thread waits for the disk to free its blocks. */
+/* Removes the file if there is one. */
 void kept_daemon_remove(const char *snapshot);
 
 #endif

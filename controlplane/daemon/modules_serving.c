@@ -288,6 +288,9 @@ static void stop_workers(struct daemon *daemon)
 	if (now_ms < daemon->finish_by_ms)
 		dataplane_drain(daemon->dataplane, (uint32_t)(daemon->finish_by_ms - now_ms));
 	dataplane_stop(daemon->dataplane);
+	/* The others go on without this node now, however long its files take. */
+	if (cluster_intent(daemon->cluster)->is_stopping)
+		cluster_daemon_say_goodbye(daemon->membership);
 }
 
 const struct module module_loop = { "control", start_loop, stop_loop };

@@ -279,8 +279,11 @@ static void report_left_out(struct snapshot_daemon *daemon)
 		recovery_note_loss(daemon->cluster, p, LOSS_OTHER_CLUSTER, 0);
 }
 
-static void remove_kept(struct snapshot_daemon *daemon)
+/* A saving thread calls this, or the control thread once no save runs any more. */
+static void remove_kept(void *context)
 {
+	struct snapshot_daemon *daemon = context;
+
 	if (daemon->kept_beside[0] != '\0')
 		kept_daemon_remove(daemon->kept_beside);
 	daemon->kept_beside[0] = '\0';
@@ -289,7 +292,6 @@ static void remove_kept(struct snapshot_daemon *daemon)
 static void tick(void *context)
 {
 	struct snapshot_daemon *daemon = context;
-	struct snapshot_status status;
 
 	if (!daemon->scheduler)
 		return;
@@ -297,9 +299,6 @@ static void tick(void *context)
 		daemon->running_ms = now_of(daemon);
 	report_left_out(daemon);
 	snapshot_scheduler_tick(daemon->scheduler);
-	snapshot_scheduler_status(daemon->scheduler, &status);
-	if (status.activity == SNAPSHOT_SAVING || status.saves + status.failures > 0)
-		remove_kept(daemon);
 	tell_health(daemon);
 	if (daemon->timer && snapshot_scheduler_is_working(daemon->scheduler))
 		event_add(daemon->timer, &(struct timeval){ 0, SNAPSHOT_SCHEDULER_TICK_MS * 1000 });
@@ -342,6 +341,7 @@ static int start_scheduler(struct snapshot_daemon *daemon, struct dataplane *dat
 		.world = daemon->options.world,
 		.log = daemon->options.log,
 		.interval_ms = daemon->options.options->storage_snapshot_interval_ms,
+		.prelude = { remove_kept, daemon },
 	};
 
 	daemon->cluster = cluster;

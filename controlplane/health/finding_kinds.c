@@ -83,9 +83,11 @@ static const struct finding_kind {
 	{ "handover_no_room", "notice",
 	  "A member would lose items if it were stopped, because the others cannot take them.",
 	  "Add a node, or delete items." },
-	{ "handover_too_short", "problem",
-	  "A member needs longer than `cluster.handover_ms` to hand its items over.",
-	  "Run `godwitctl cluster leave` there, and start it with a larger value." },
+	{ "handover_too_short", "varies",
+	  "A member's stop needs longer than `cluster.handover_ms`. That is a problem if it would "
+	  "surely lose items, and otherwise a notice.",
+	  "Run `godwitctl cluster leave` there, and start it with a larger value. With replicas, "
+	  "`cluster.away_ms` helps too." },
 	{ "hot_key", "advice", "One key gives a worker more than its share of the load.",
 	  "Cache its value in the clients, or store it under several keys." },
 	{ "hot_tag", "advice", "The keys of one hash tag cause much of a node's load.",

@@ -336,24 +336,32 @@ static void look_at_cluster(const struct health_source *source, struct node_heal
 	recovery_collect_losses(source->cluster, health);
 }
 
-/* Adds a warning to 'health' if handing over this node's items at a stop would take longer than cluster.handover_ms. None is
- * needed if backups or a snapshot keep the items, if the operator wants no hand-over, or if there is no other member.
+/* Returns the seconds that a stop needs, or 0 if cluster.handover_ms suffices. */
+static uint32_t find_needed_s(const struct health_source *source, enum handover_guess guess)
+{
+	const uint64_t ms = migrator_handover_ms(source->migrator, guess);
+
+	return ms > source->options->cluster_handover_ms ? (uint32_t)((ms + 999) / 1000) : 0;
+}
+
+/* Adds a warning to 'health' if a stop would take longer than cluster.handover_ms. A stop copies
+ * nothing if the operator wants no hand-over, if the node is awaited, or if no member lacks a copy.
  */
 static void look_at_handover(const struct health_source *source, struct node_health *health)
 {
 	const struct cluster *cluster = source->cluster;
-	uint32_t handover_ms = source->options->cluster_handover_ms;
-	uint64_t needed_ms;
+	const uint32_t handover_ms = source->options->cluster_handover_ms;
+	const uint32_t backups = cluster_backups_wanted(cluster);
 
 	health->hands_over = handover_ms != 0 && !cluster_config_of(cluster)->has_snapshots;
-	if (!health->hands_over || cluster_backups_wanted(cluster) > 0 ||
-	    membership_live_count(cluster_members(cluster)) < 2)
+	if (handover_ms == 0 || placement_away_ms(cluster) > 0 ||
+	    cluster_count_takers(cluster, cluster_self_id(cluster), 0) <= backups)
 		return;
-	needed_ms = migrator_handover_ms(source->migrator);
-	if (needed_ms <= handover_ms)
-		return;
-	health->handover_needed_s = (uint32_t)((needed_ms + 999) / 1000);
-	health->handover_ms = handover_ms;
+	if (health->hands_over && backups == 0)
+		health->handover_needed_s = find_needed_s(source, HANDOVER_AT_BEST);
+	health->handover_likely_s = find_needed_s(source, HANDOVER_AS_USUAL);
+	if (health->handover_likely_s > 0)
+		health->handover_ms = handover_ms;
 }
 
 void health_watch_look(struct health_watch *watch, const struct health_source *source)

@@ -237,10 +237,10 @@ static bool would_be_missed(const struct cluster *cluster)
 	return !cluster_sees_majority(cluster) || !cluster_may_another_vote(cluster, true);
 }
 
-/* Where stopped nodes are awaited, their files keep their partitions until they are back. */
+/* With replicas, the file of a stopped node keeps its partitions until their save is due. */
 static bool awaits_saves(const struct cluster *cluster)
 {
-	if (cluster_self(cluster)->is_returning && placement_away_ms(cluster) > 0)
+	if (cluster_self(cluster)->is_returning && cluster_backups_wanted(cluster) > 0)
 		return false;
 	return recovery_find_unsaved(cluster) != NULL;
 }

@@ -30,7 +30,10 @@ enum copy_note_kind {
 	COPY_NOTE_UNREACHED = 15,
 	COPY_NOTE_ABSTAINED = 16, /* reaches neither it nor the asker on the data network */
 	COPY_NOTE_STATUS = 17,    /* owner, in answer to WANT: obstacle */
-	COPY_NOTE_BID = 18, /* owner, to its migration target: ask the members for the next epoch */
+	/* owner, to the target of a move: ask for the next epoch. A backup also gets the entry's epoch
+	 * and change, and in 'items' the milliseconds until the owner's next save.
+	 */
+	COPY_NOTE_BID = 18,
 	COPY_NOTE_PROMISED = 19, /* migration target: a majority has promised it */
 	COPY_NOTE_HAND_OVER =
 		20, /* owner: serves no more, claim it if you have this; version, items, digest */

@@ -58,4 +58,10 @@ static inline bool partition_entry_names(const struct partition_entry *entry,
 	return is_named;
 }
 
+/* Returns a number that no other entry of the partition has. */
+static inline uint64_t partition_entry_number(const struct partition_entry *entry)
+{
+	return (uint64_t)entry->epoch << 32 | entry->change;
+}
+
 #endif

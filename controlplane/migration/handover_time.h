@@ -21,12 +21,20 @@ struct handover_speed {
 	uint64_t ms;
 };
 
+/* These speeds are assumed until one is measured, in bytes a millisecond. */
+enum handover_guess {
+	/* Idle nodes reach this over shared memory. */
+	HANDOVER_AT_BEST = 1000000,
+	/* Nodes with one worker reach this beside requests, or over 1 Gbit/s. */
+	HANDOVER_AS_USUAL = 100000,
+};
+
 /* Looks at what the node has 'sent'. With 'is_measured', what came since the last look counts, if there was any. */
 void handover_speed_look(struct handover_speed *speed, const struct handover_load *sent,
 			 uint64_t now_ms, bool is_measured);
 
 /* 'bytes_per_s_max' is what migration.rate leaves to all jobs together; 0 = no limit. */
 uint64_t handover_time_ms(const struct handover_speed *speed, const struct handover_load *held,
-			  uint64_t bytes_per_s_max);
+			  uint64_t bytes_per_s_max, enum handover_guess guess);
 
 #endif

@@ -139,7 +139,7 @@ uint32_t migrator_ended(const struct migrator *migrator)
 	return migrator->past_count;
 }
 
-const struct replica_manager *migrator_manager(const struct migrator *migrator)
+struct replica_manager *migrator_manager(const struct migrator *migrator)
 {
 	return migrator->manager;
 }

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "controlplane/membership/node.h"
+#include "controlplane/migration/handover_time.h"
 #include "controlplane/migration/sync/migration.h"
 #include "controlplane/util/refusal.h"
 #include "dataplane/core/counter_table.h"
@@ -68,8 +69,8 @@ bool migrator_has_move_in_doubt(const struct migrator *migrator);
 /* Whether a claim would take a copy whose source may have acknowledged later writes. */
 bool migrator_has_unfenced_copy(const struct migrator *migrator, uint32_t partition);
 
-/* About how long this node would need to hand over the items that it holds; 0: it holds none. */
-uint64_t migrator_handover_ms(const struct migrator *migrator);
+/* About how long this node would need to hand over its partitions and replicas; 0: it holds none. */
+uint64_t migrator_handover_ms(const struct migrator *migrator, enum handover_guess guess);
 
 /* For /metrics and /v1/counters. */
 extern const struct counter_table migrator_counter_table;

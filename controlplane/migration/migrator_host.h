@@ -70,7 +70,7 @@ uint64_t migrator_wait_us(const struct migrator *migrator);
 uint32_t migrator_ended(const struct migrator *migrator);
 
 /* For looking. */
-const struct replica_manager *migrator_manager(const struct migrator *migrator);
+struct replica_manager *migrator_manager(const struct migrator *migrator);
 const struct sync_trials *migrator_trials(const struct migrator *migrator);
 
 /* --- The end --- */

@@ -222,13 +222,6 @@ bool migrator_view_move(const struct migrator *migrator, uint32_t partition,
 	return true;
 }
 
-bool migrator_is_move_decided(const struct migration_view *move)
-{
-	if (move->is_source)
-		return move->phase >= SOURCE_FENCING;
-	return move->phase == TARGET_READY || move->phase == TARGET_FINALIZING;
-}
-
 void migrator_cancel_move(struct migrator *migrator, const struct migration_view *move)
 {
 	struct migrator_job *job = migrator_find_job(migrator, move);
@@ -325,8 +318,7 @@ static void follow_taking(struct migrator *migrator, struct migrator_job *move)
 	update(migrator, move, &view);
 	follow_owner(migrator, move);
 	move->advanced_ms = RTE_MAX(move->advanced_ms, served_ms);
-	reason = migrator_is_move_decided(&view) ? MIGRATION_NO_REASON
-						 : find_obstacle(migrator, move);
+	reason = migration_is_decided(&view) ? MIGRATION_NO_REASON : find_obstacle(migrator, move);
 	if (reason != MIGRATION_NO_REASON)
 		end(migrator, move, reason);
 }
@@ -339,7 +331,7 @@ static void follow_giving(struct migrator *migrator, struct migrator_job *move)
 
 	if (goes_on && view.job == move->seen.job && view.attempt == move->seen.attempt) {
 		update(migrator, move, &view);
-		if (migrator->is_stopping && !migrator_is_move_decided(&view))
+		if (migrator->is_stopping && !migration_is_decided(&view))
 			migrator_cancel_move(migrator, &view);
 	} else if (move->seen.phase >= SOURCE_COMMITTING &&
 		   !partition_set_has(migrator->held, move->seen.partition)) {

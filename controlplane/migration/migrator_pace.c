@@ -118,15 +118,16 @@ static void measure_speed(struct migrator *migrator)
 				    !copy_budget_is_serving(&migrator->budget));
 }
 
-uint64_t migrator_handover_ms(const struct migrator *migrator)
+uint64_t migrator_handover_ms(const struct migrator *migrator, enum handover_guess guess)
 {
 	const struct migrator_options *options = &migrator->options;
 	struct handover_load held = { 0 };
 
-	for (uint32_t p = partition_set_next(migrator->held, 0); p < PARTITION_COUNT_MAX;
-	     p = partition_set_next(migrator->held, p + 1)) {
+	for (uint32_t p = 0; p < cluster_owners(options->cluster)->partition_count; p++) {
 		struct partition_stats stats;
 
+		if (cluster_own_entry(options->cluster, p)->epoch == 0)
+			continue;
 		partition_stats(dataplane_partition(options->dataplane, p), &stats);
 		held.bytes += stats.item_bytes;
 		held.items += stats.items + stats.parts;
@@ -136,7 +137,8 @@ uint64_t migrator_handover_ms(const struct migrator *migrator)
 		return 0;
 	return handover_time_ms(&migrator->speed, &held,
 				options->migration.bytes_per_s *
-					RTE_MIN(held.partitions, options->target_max));
+					RTE_MIN(held.partitions, options->target_max),
+				guess);
 }
 
 static void run_manager(struct migrator *migrator)

@@ -104,7 +104,7 @@ int migrator_cancel(struct migrator *migrator, uint32_t partition, char *error)
 
 	if (!migrator_view_move(migrator, partition, &move))
 		return refuse_none(partition, error);
-	if (migrator_is_move_decided(&move))
+	if (migration_is_decided(&move))
 		return refuse(error, -EALREADY,
 			      "too late: partition %u already has its new owner, or its migration "
 			      "is already ending",
@@ -178,7 +178,7 @@ bool migrator_has_unfenced_copy(const struct migrator *migrator, uint32_t partit
 	struct migration_view move;
 
 	return migrator_view_move(migrator, partition, &move) && !move.is_source &&
-	       move.is_in_doubt && !migrator_is_move_decided(&move);
+	       move.is_in_doubt && !migration_is_decided(&move);
 }
 
 /* ---- how fast ---- */

@@ -100,8 +100,6 @@ struct migrator_job *migrator_find_job(const struct migrator *migrator,
 /* What the replica manager says of the partition's move, without times. False: this node is no end of one. */
 bool migrator_view_move(const struct migrator *migrator, uint32_t partition,
 			struct migration_view *move);
-/* Whether the owner has let the partition go, or is about to. */
-bool migrator_is_move_decided(const struct migration_view *move);
 /* Ends a move that is not decided. */
 void migrator_cancel_move(struct migrator *migrator, const struct migration_view *move);
 /* After the replica manager has run. */

@@ -240,6 +240,7 @@ bool recovery_is_save_awaited(const struct cluster *cluster)
 		const struct member *member = membership_living_at(cluster_members(cluster), i);
 
 		if (member && member->node.state == NODE_LEAVING &&
+		    !(member->node.is_returning && cluster_backups_wanted(cluster) > 0) &&
 		    !has_copies(cluster, member->node.id) && awaits_save(cluster, member))
 			return true;
 	}

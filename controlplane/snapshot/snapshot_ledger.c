@@ -76,12 +76,17 @@ void snapshot_ledger_note(struct snapshot_ledger *ledger, const struct snapshot_
 		ledger->filed[changes[i].partition].epoch_last = changes[i].epoch_last;
 }
 
+bool snapshot_ledger_covers(const struct snapshot_ledger *ledger, uint32_t partition)
+{
+	return ledger->filed[partition].epoch_last != 0 &&
+	       goes_on(&ledger->present[partition], ledger->filed[partition].breaks);
+}
+
 uint32_t snapshot_ledger_covered(const struct snapshot_ledger *ledger)
 {
 	uint32_t count = 0;
 
 	for (uint32_t p = 0; p < ledger->partition_count; p++)
-		count += ledger->filed[p].epoch_last != 0 &&
-			 goes_on(&ledger->present[p], ledger->filed[p].breaks);
+		count += snapshot_ledger_covers(ledger, p);
 	return count;
 }

@@ -37,7 +37,9 @@ uint32_t snapshot_ledger_changes(const struct snapshot_ledger *ledger, bool with
 void snapshot_ledger_note(struct snapshot_ledger *ledger, const struct snapshot_change *changes,
 			  uint32_t count);
 
-/* Partitions that the node has and that are in the file. */
+/* Whether the node has the partition, and it is in the file. */
+bool snapshot_ledger_covers(const struct snapshot_ledger *ledger, uint32_t partition);
+/* Counts those partitions. */
 uint32_t snapshot_ledger_covered(const struct snapshot_ledger *ledger);
 
 #endif

@@ -48,9 +48,6 @@ bool snapshot_restore_is_taking(const struct snapshot_restore *restore);
 const struct snapshot_partition *snapshot_restore_row(const struct snapshot_restore *restore,
 						      uint32_t partition);
 
-/* Returns the unix time at which the oldest items of the loaded file were saved, or 0 without one. */
-uint64_t snapshot_restore_oldest_ms(const struct snapshot_restore *restore);
-
 /* Whether the partition was loaded, and is about to be dropped or to become a kept copy. */
 bool snapshot_restore_is_old(const struct snapshot_restore *restore, uint32_t partition);
 

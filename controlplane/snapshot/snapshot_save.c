@@ -225,6 +225,8 @@ static int scan(struct snapshot_save *save, struct reader *reader)
 	uint64_t id = world_random_u64(save->options.world);
 	int result;
 
+	if (save->options.prelude.run)
+		save->options.prelude.run(save->options.prelude.context);
 	save->result.head.saved_ms = save->options.saved_ms;
 	save->result.head.clock = save->options.clock;
 	result = snapshot_file_begin(save->options.file, id, save->options.is_last);

@@ -34,7 +34,14 @@ struct snapshot_plan {
 	bool is_outdated; /* the file says from the start that it may lack later writes */
 };
 
+/* The saving thread calls 'run', unless that is NULL, before it writes anything. */
+struct snapshot_prelude {
+	void (*run)(void *context);
+	void *context;
+};
+
 struct snapshot_save_options {
+	struct snapshot_prelude prelude;
 	struct snapshot_file *file; /* nobody else uses it meanwhile */
 	struct dataplane *dataplane;
 	const struct world *world;

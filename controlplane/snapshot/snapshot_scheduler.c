@@ -130,6 +130,7 @@ struct snapshot_scheduler {
 	uint32_t departures[PARTITION_COUNT_MAX]; /* how often each partition has left */
 	uint64_t givers
 		[PARTITION_COUNT_MAX]; /* the last other node that owned each partition; 0 = none */
+	bool has_save_due[PARTITION_COUNT_MAX]; /* See struct manager_view. */
 	uint64_t note_at_ms;           /* earliest */
 	bool is_marked;                /* the file says that it is outdated */
 	uint64_t versions[PARTITION_COUNT_MAX]; /* the file has all writes up to these */
@@ -203,6 +204,9 @@ static bool look_at_partitions(struct snapshot_scheduler *scheduler)
 		if (found.epoch != 0 || counts_departures)
 			has_moved |= (known->epoch == 0) != (found.epoch == 0) ||
 				     known->breaks != found.breaks;
+		if (found.epoch != known->epoch)
+			scheduler->has_save_due[p] =
+				manager_view(scheduler->options.copies, p).has_save_due;
 		scheduler->departures[p] += known->epoch != 0 && found.epoch == 0;
 		*known = found;
 		if (cluster_table_owner(cluster_owners(scheduler->options.cluster), p) !=
@@ -580,6 +584,7 @@ static void begin_save(struct snapshot_scheduler *scheduler)
 			? scheduler->options.head
 			: item_clock_date(cluster_clock(scheduler->options.cluster));
 	const struct snapshot_save_options options = {
+		.prelude = scheduler->options.prelude,
 		.file = scheduler->options.file,
 		.dataplane = scheduler->options.dataplane,
 		.world = scheduler->options.world,
@@ -719,7 +724,6 @@ static bool spares_file(const struct snapshot_scheduler *scheduler)
 static bool is_awaited(const struct snapshot_scheduler *scheduler)
 {
 	return scheduler->status.error == 0 && !scheduler->save &&
-	       placement_awaited(scheduler->options.cluster) == 0 &&
 	       recovery_is_save_awaited(scheduler->options.cluster);
 }
 
@@ -753,60 +757,59 @@ static bool is_due(const struct snapshot_scheduler *scheduler)
 /* Whether the former owner keeps a partition in its file. That cannot be assumed of one that has
  * failed or cannot save.
  */
-static bool is_filed_by(const struct cluster *cluster, const struct member *giver)
+static bool is_filed_by(const struct member *giver)
 {
-	return giver && (member_is_heard(giver) || giver->node.id == placement_awaited(cluster)) &&
+	return giver &&
+	       (member_is_heard(giver) || (member_has_left(giver) && giver->node.is_returning)) &&
 	       (giver->node.health.troubles & NODE_TROUBLE_OFFERS) &&
 	       !(giver->node.health.troubles & NODE_TROUBLE_SNAPSHOT);
 }
 
-/* Whether a partition that has come here is in the file of its home's owner. That is the giver
- * during a restart, and this node after its own. Its own file counts only until those items are due
- * for a save. Otherwise each restart would begin the interval anew.
+/* Returns when the partitions that have come or gone make a save due. Each save writes all
+ * partitions, so the moves of one plan share a save, and moves to backups cause none. That is safe
+ * while some file keeps each partition that has come.
  */
-static bool is_filed_at_home(const struct snapshot_scheduler *scheduler, uint32_t partition)
-{
-	const struct snapshot_scheduler_options *options = &scheduler->options;
-	const uint64_t due_ms =
-		snapshot_restore_oldest_ms(options->restore) + (options->interval_ms ?: PLAN_MS);
-
-	return placement_home(options->cluster, partition).nodes[0] ==
-		       scheduler->givers[partition] ||
-	       (recovery_offers_items(options->cluster, partition) && date_of(scheduler) < due_ms);
-}
-
-/* Each save writes all partitions, so the moves of one plan share a save, and so do the restarts of
- * awaited nodes. That is safe while some file keeps each partition that has come.
- */
-static bool may_await_plan(const struct snapshot_scheduler *scheduler)
+static uint64_t find_due_for_moves(const struct snapshot_scheduler *scheduler)
 {
 	const struct cluster *cluster = scheduler->options.cluster;
 	const struct snapshot_ledger *ledger = &scheduler->ledger;
-	bool is_restart = placement_away_ms(cluster) > 0;
+	bool is_needed = cluster_backups_wanted(cluster) == 0 || has_orphans(scheduler);
 
 	for (uint32_t p = 0; p < ledger->partition_count; p++) {
-		const uint64_t giver = scheduler->givers[p];
-
-		if (ledger->present[p].epoch_last == 0 || ledger->filed[p].epoch_last != 0)
+		if (ledger->present[p].epoch_last == 0 || snapshot_ledger_covers(ledger, p))
 			continue;
-		if (!is_filed_by(cluster, membership_find(cluster_members(cluster), giver)))
-			return false;
-		is_restart = is_restart && is_filed_at_home(scheduler, p);
+		if (!is_filed_by(membership_find(cluster_members(cluster), scheduler->givers[p])))
+			return now_of(scheduler) + CHANGE_MS;
+		is_needed |= !scheduler->has_save_due[p];
 	}
-	return is_restart || placement_expects_moves(cluster);
+	if (!is_needed)
+		return NEVER;
+	return now_of(scheduler) + (placement_expects_moves(cluster) ? PLAN_MS : CHANGE_MS);
+}
+
+/* A partition that leaves during a save is left out of it, so its save is due at once. */
+static uint64_t find_next_save(const struct snapshot_scheduler *scheduler)
+{
+	const uint64_t at_ms = RTE_MIN(scheduler->save_at_ms, scheduler->change_at_ms);
+
+	if ((scheduler->save && !scheduler->is_confirmed) || scheduler->is_ordered)
+		return now_of(scheduler);
+	return at_ms == NEVER ? now_of(scheduler) + PLAN_MS : at_ms;
 }
 
 static void follow_changes(struct snapshot_scheduler *scheduler)
 {
 	bool lacks_member = look_at_members(scheduler) && !must_note_members(scheduler);
 	bool has_moved = look_at_partitions(scheduler);
-	bool is_urgent = lacks_member || is_misdated(scheduler) || is_awaited(scheduler);
-	uint32_t wait_ms;
+	uint64_t due_ms = NEVER;
 
-	if (!is_urgent && !has_moved && scheduler->change_at_ms == NEVER)
-		return;
-	wait_ms = !is_urgent && may_await_plan(scheduler) ? PLAN_MS : CHANGE_MS;
-	scheduler->change_at_ms = RTE_MIN(scheduler->change_at_ms, now_of(scheduler) + wait_ms);
+	if (lacks_member || is_misdated(scheduler) || is_awaited(scheduler))
+		due_ms = now_of(scheduler) + CHANGE_MS;
+	else if (has_moved || scheduler->change_at_ms != NEVER)
+		due_ms = find_due_for_moves(scheduler);
+	due_ms = RTE_MIN(due_ms, manager_inherited_save_due(scheduler->options.copies));
+	scheduler->change_at_ms = RTE_MIN(scheduler->change_at_ms, due_ms);
+	manager_set_save_due(scheduler->options.copies, find_next_save(scheduler));
 }
 
 void snapshot_scheduler_tick(struct snapshot_scheduler *scheduler)

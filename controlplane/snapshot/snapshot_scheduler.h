@@ -5,6 +5,7 @@
 
 #include "controlplane/migration/copies/manager.h"
 #include "controlplane/snapshot/snapshot_restore.h"
+#include "controlplane/snapshot/snapshot_save.h"
 #include "storage/snapshot_file.h"
 
 /* All is borrowed. */
@@ -16,11 +17,12 @@ struct snapshot_scheduler_options {
 	bool is_loaded_in_part;           /* items of the file did not fit */
 	bool is_of_member;                /* see snapshot_found */
 	struct cluster *cluster;
-	const struct replica_manager *copies;
+	struct replica_manager *copies;
 	struct dataplane *dataplane;
 	const struct world *world;
 	const struct log *log;
 	uint32_t interval_ms; /* from the end of a save to the next; 0 = no schedule */
+	struct snapshot_prelude prelude;
 };
 
 enum snapshot_activity {

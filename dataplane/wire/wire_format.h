@@ -142,6 +142,8 @@ enum wire_feature {
 	WIRE_FEATURE_SLOTS = 0x10000000,
 	/* The node answers the long PINGs of core_peer_path.h, and has pipes. Clients are not told. */
 	WIRE_FEATURE_TRIALS = 0x800000,
+	/* The node commits a hand-over before it parks requests. Clients are not told. */
+	WIRE_FEATURE_SWAPS = 0x40000000,
 };
 
 /* Reply operation:

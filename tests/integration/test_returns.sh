@@ -90,6 +90,8 @@ test_a_rolling_restart_with_the_defaults() {
 	form_store
 	restart_in_turn
 	expect_mib "rolling restart with defaults, MiB sent" "$(bus_bytes)" 600
+	await_saves 60 a b c
+	expect_mib "rolling restart with defaults, MiB written" $(($(written_bytes) - WRITTEN)) 660
 }
 
 # No request can be answered meanwhile, so the client rests.

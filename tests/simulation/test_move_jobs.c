@@ -297,6 +297,71 @@ QUIET_SCENE(writes_that_overrun_the_stream_do_not_restart_a_move, THREE_NODES)
 	CU_ASSERT_EQUAL(counter_at(sim, 0, "copies_differed"), 0);
 }
 
+static void hang_disks(struct sim *sim, bool is_hanging)
+{
+	for (uint32_t i = 0; i < NODES; i++)
+		sim->servers[i].disk->is_hanging = is_hanging;
+}
+
+/* Returns the backup, whose proposal to swap places waits for the disks. */
+static uint32_t begin_slow_swap(struct sim *sim)
+{
+	const struct node *backups[BACKUP_COUNT_MAX];
+	char error[CLUSTER_ERROR_SIZE];
+	uint32_t target;
+
+	fill(sim);
+	CU_ASSERT_EQUAL_FATAL(placement_set_copies(cluster_at(sim, 0), 2, error), 0);
+	run_ms(sim, 5000);
+	CU_ASSERT_EQUAL_FATAL(cluster_find_backups(cluster_at(sim, 0), P, backups), 1);
+	target = backups[0]->id == sim_node_id(1) ? 1 : 2;
+	hang_disks(sim, true);
+	items.writes_per_ms = 1;
+	CU_ASSERT_EQUAL(import(sim, target, P), 0);
+	run_to_state(sim, target, "ready");
+	return target;
+}
+
+QUIET_SCENE(the_owner_serves_while_the_voters_disks_hang, THREE_NODES, WITH_DISKS)
+{
+	const uint32_t target = begin_slow_swap(sim);
+	char error[MIGRATOR_ERROR_SIZE];
+
+	run_ms(sim, 2000);
+	CU_ASSERT_EQUAL(find_server(sim), 0);
+	CU_ASSERT_FALSE(sim_node_is_fenced(node_at(sim, target), P));
+	CU_ASSERT_EQUAL(migrator_cancel(migrator_at(sim, 0), P, error), -EALREADY);
+	CU_ASSERT_EQUAL(migrator_cancel(migrator_at(sim, target), P, error), -EALREADY);
+	hang_disks(sim, false);
+	RUN_UNTIL(sim, 1000, find_server(sim) != 0);
+	hang_disks(sim, true);
+	RUN_UNTIL(sim, 50, find_server(sim) == target);
+	hang_disks(sim, false);
+	run_to_rest(sim);
+	CU_ASSERT_TRUE(last_at(sim, 0).is_ok && last_at(sim, target).is_ok);
+	expect_values(sim, target);
+}
+
+/* The scene's writes count at once, as they do with local acknowledgements. */
+QUIET_SCENE(an_owner_whose_last_writes_do_not_arrive_takes_the_partition_back, THREE_NODES,
+	    WITH_DISKS)
+{
+	const uint32_t target = begin_slow_swap(sim);
+	const uint64_t sent = counter_at(sim, 0, "migration_items_sent");
+
+	cut_data_network(sim);
+	run_ms(sim, 20);
+	items.writes_per_ms = 0;
+	hang_disks(sim, false);
+	RUN_UNTIL(sim, 1000, owner_at(sim, 0, P) == sim_node_id(target));
+	RUN_UNTIL(sim, 3000, owner_at(sim, 0, P) == sim_node_id(0));
+	sim_mend(sim);
+	run_to_rest(sim);
+	CU_ASSERT_EQUAL(find_server(sim), target);
+	CU_ASSERT_EQUAL(counter_at(sim, 0, "migration_items_sent"), sent);
+	expect_values(sim, target);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -308,6 +373,8 @@ int main(void)
 		UNIT_TEST(a_backup_that_dies_has_failed_but_not_one_that_is_still_joining),
 		UNIT_TEST(a_move_with_two_copies_is_announced_and_listed_at_both_ends),
 		UNIT_TEST(a_move_says_that_it_waits_for_a_new_backup),
+		UNIT_TEST(the_owner_serves_while_the_voters_disks_hang),
+		UNIT_TEST(an_owner_whose_last_writes_do_not_arrive_takes_the_partition_back),
 		UNIT_TEST(after_a_move_with_one_copy_any_worker_still_answers_reads),
 		UNIT_TEST(a_move_asked_for_by_an_outdated_map_follows_the_new_owner),
 		UNIT_TEST(writes_that_overrun_the_stream_do_not_restart_a_move),

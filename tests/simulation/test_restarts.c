@@ -370,20 +370,44 @@ static uint64_t count_saves(const struct sim *sim, uint32_t index)
 	return status.saves;
 }
 
-/* The last save of an awaited node only carries its former partitions over, with their old items. */
-RESTART_SCENE(a_restart_does_not_put_off_the_next_save, .copies = 3)
+/* The nodes restart with the default interval, so no regular save falls into the scene. */
+static void save_rarely(struct sim *sim, uint32_t interval_ms)
 {
-	const uint32_t interval_ms = 40000;
-	const uint64_t due_us = sim->now_us + interval_ms * MS;
-
-	save_at(sim, 1);
-	sim->servers[1].disk->interval_ms = interval_ms;
-	stop(sim, 1);
-	run_ms(sim, interval_ms / 2);
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim->servers[i].disk->interval_ms = interval_ms;
+	stop_all(sim);
 	come_home(sim);
-	run_ms(sim, REPAIR_MS);
-	CU_ASSERT_EQUAL(count_saves(sim, 1), 0);
-	run_ms(sim, (due_us - sim->now_us) / MS + 2 * (uint64_t)REPAIR_MS);
+	run_ms(sim, 3 * PLACEMENT_ARRIVAL_MS);
+	scene_of(sim)->has_strayed = false;
+	scene_of(sim)->copies_min = sim->options.copies;
+}
+
+static uint64_t count_all_saves(const struct sim *sim)
+{
+	uint64_t count = 0;
+
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		count += node_at(sim, i) ? count_saves(sim, i) : 0;
+	return count;
+}
+
+/* The partitions of node 1 are due first. They keep that time on their way out and back. */
+RESTART_SCENE(a_restart_causes_no_save_and_puts_none_off, .copies = 2, .node_count = 3)
+{
+	uint64_t due_us, saves;
+
+	save_rarely(sim, 60000);
+	save_at(sim, 1);
+	due_us = sim->now_us + 60000 * MS;
+	run_ms(sim, 15000);
+	save_at(sim, 0);
+	save_at(sim, 2);
+	saves = count_all_saves(sim) - count_saves(sim, 1);
+	stop(sim, 1);
+	come_home(sim);
+	run_ms(sim, (due_us - sim->now_us) / MS - 1000);
+	CU_ASSERT_EQUAL(count_all_saves(sim), saves);
+	run_ms(sim, 3000);
 	CU_ASSERT_EQUAL(count_saves(sim, 1), 1);
 }
 
@@ -529,22 +553,10 @@ static uint64_t find_served_version(const struct sim *sim, uint32_t partition)
 	return 0;
 }
 
-/* The nodes restart with the default interval, so no regular save falls into the scene. */
-static void save_rarely(struct sim *sim)
-{
-	for (uint32_t i = 0; i < sim->node_count; i++)
-		sim->servers[i].disk->interval_ms = 300000;
-	stop_all(sim);
-	come_home(sim);
-	run_ms(sim, 3 * PLACEMENT_ARRIVAL_MS);
-	scene_of(sim)->has_strayed = false;
-	scene_of(sim)->copies_min = sim->options.copies;
-}
-
 /* Clients write after the last saves. Then node 1 stops, and node 0 crashes during the wait. */
 static void crash_during_wait(struct sim *sim, uint64_t versions[PARTITIONS])
 {
-	save_rarely(sim);
+	save_rarely(sim, 300000);
 	let_clients_rest(sim);
 	for (uint32_t p = 0; p < PARTITIONS; p++)
 		versions[p] = find_served_version(sim, p);
@@ -624,7 +636,7 @@ RESTART_SCENE(an_awaited_node_does_not_write_its_snapshot_again, THREE_THAT_WAIT
 	const struct sim_disk *disk = sim->servers[1].disk;
 	uint64_t id;
 
-	save_rarely(sim);
+	save_rarely(sim, 300000);
 	id = disk->file.next_id;
 	stop_and_be_awaited(sim, 1);
 	CU_ASSERT_EQUAL(disk->file.next_id, id);
@@ -633,7 +645,7 @@ RESTART_SCENE(an_awaited_node_does_not_write_its_snapshot_again, THREE_THAT_WAIT
 
 RESTART_SCENE(a_failover_to_a_restarted_node_leaves_no_dated_file, THREE_THAT_WAIT)
 {
-	save_rarely(sim);
+	save_rarely(sim, 300000);
 	for (uint32_t i = 0; i < sim->node_count; i += 2) {
 		stop(sim, i);
 		come_home(sim);
@@ -710,7 +722,7 @@ int main(void)
 		UNIT_TEST(a_cold_start_sends_no_copy_to_a_third_node),
 		UNIT_TEST(a_cache_that_starts_waits_for_a_late_node),
 		UNIT_TEST(a_store_that_starts_waits_for_a_late_node),
-		UNIT_TEST(a_restart_does_not_put_off_the_next_save),
+		UNIT_TEST(a_restart_causes_no_save_and_puts_none_off),
 		UNIT_TEST(a_node_that_was_not_awaited_catches_up_from_its_file),
 		UNIT_TEST(a_node_that_has_crashed_catches_up_from_its_snapshot),
 		UNIT_TEST(a_cut_or_old_file_counts_as_far_as_it_goes),

@@ -63,6 +63,8 @@ struct held_copy {
 
 	/* A backup has these. */
 	uint64_t expecting_ms; /* since then a change of the owner is due; 0 = none is */
+	bool is_peer_following; /* The former owner is ready to be this node's backup. */
+	uint64_t save_due_ms;   /* The owner would save the partition then; 0 = it has not said. */
 
 	/* Both ends of a move without backups have these. */
 	struct copy_note hand_over;
@@ -104,6 +106,11 @@ static inline bool held_is_released(const struct held_copy *held)
 {
 	return held_is(held, BACKUP_RELEASED) || held_is(held, MOVE_TARGET_VERIFYING) ||
 	       held_is(held, MOVE_TARGET_VERIFIED);
+}
+
+static inline bool held_has_save_due(const struct held_copy *held)
+{
+	return held_is(held, BACKUP_RELEASED) && held->save_due_ms != 0;
 }
 
 /* Whether this node has let go of the partition for its peer. */

@@ -194,7 +194,9 @@ static void end_parking(struct replica_manager *manager, struct replica *replica
 	bool may_win = replica_is(replica, MANAGER_CLAIMING) &&
 		       !replica_proposal_is(replica, PROPOSAL_LOST);
 	bool goes_on = replica_is(replica, MANAGER_OWNING)
-			       ? replica->has_command || (copy && copy->is_cold)
+			       ? replica->has_command || (copy && copy->is_cold) ||
+					 swap_find_successor(manager, replica) ||
+					 replica->owner.is_taking_back
 			       : (replica_is_mine(manager, replica) || may_win) &&
 					 manager->now_ms < replica->since_ms + PARKING_MS;
 
@@ -367,8 +369,7 @@ static void run_due(struct replica_manager *manager)
 		prefetch(manager, partition_set_next(due, p + 1));
 		run_one(manager, &manager->replica[p]);
 		count += sending_find_new(&manager->replica[p]) != NULL;
-		is_claiming |= replica_is(&manager->replica[p], MANAGER_CLAIMING) ||
-			       replica_is(&manager->replica[p], MANAGER_PROMOTING);
+		is_claiming |= replica_is_taking_over(&manager->replica[p]);
 		open_count += replica_proposal_is(&manager->replica[p], PROPOSAL_OPEN);
 		agenda_review(manager, &manager->replica[p]);
 	}
@@ -496,6 +497,8 @@ static void hear_note(struct replica_manager *manager, struct replica *replica, 
 		      const struct copy_note *note)
 {
 	partition_set_add(&manager->agenda.due, replica->partition);
+	if (swap_hear(manager, replica, from, note))
+		return;
 	switch (note->kind) {
 	case COPY_NOTE_READY:
 	case COPY_NOTE_PROMISED:
@@ -581,6 +584,8 @@ static void hear(void *context, uint64_t from, const struct note_packet *packet)
 				 membership_find(manager->members, from)) &&
 	    !packet && cluster_table_names(cluster_owners(manager->options.cluster), from))
 		manager->repair_at_ms = manager->now_ms + REPAIR_PAUSE_MS;
+	if (!packet)
+		swap_park_all(manager);
 	manager->agenda.has_table_changed |= !packet;
 	wake(manager);
 }
@@ -639,6 +644,7 @@ struct replica_manager *manager_create(const struct manager_options *options)
 	if (!manager)
 		return NULL;
 	manager->options = *options;
+	manager->inherited_save_due_ms = UINT64_MAX;
 	manager->shortest = failover_times(FAILOVER_MS_MAX);
 	manager->gossip = cluster_gossip(options->cluster);
 	manager->members = gossip_membership(manager->gossip);

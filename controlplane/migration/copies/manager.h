@@ -36,7 +36,8 @@ struct full_syncs;
  * Four rules keep every acknowledged write:
  * 1. Replies wait for a backup from before an entry names it until the table has one that does not.
  * 2. Only an instance that the newest entry names takes the partition with data.
- * 3. It claims only when the owner cannot answer any more.
+ * 3. It serves only when the former owner cannot answer any more. In a move, the table names it
+ *    earlier: see manager_swap.c.
  * 4. No node gives up another one that has the data, unless that has ended, says so itself, is replaced, or is lost to a majority.
  *
  * Without backups the target of a move is named by no entry before its own, and no reply waits for
@@ -132,6 +133,13 @@ void manager_refuse(struct replica_manager *manager, uint32_t partition);
 /* The other end of a move is dead, and the operator accepts the loss of what only that has: this node takes the partition with its own items. */
 void manager_insist(struct replica_manager *manager, uint32_t partition);
 
+/* A partition that is handed to a backup takes along the time when its former owner would have
+ * saved it. The first function tells when this node saves next. The second returns the earliest
+ * time that has arrived since then, or UINT64_MAX.
+ */
+void manager_set_save_due(struct replica_manager *manager, uint64_t at_ms);
+uint64_t manager_inherited_save_due(const struct replica_manager *manager);
+
 /* See migrator_keep_copy(). */
 bool manager_keep_copy(struct replica_manager *manager, uint32_t partition);
 
@@ -143,6 +151,7 @@ struct manager_view {
 	bool may_be_stale;    /* a cache is about to delete the items, which may be outdated */
 	/* The partition's items are only a part of a copy: see spare_copy.h. */
 	bool is_being_replaced;
+	bool has_save_due; /* It comes or came here with the time of its next save. */
 	bool may_be_last; /* it has all items of a partition that is between two owners */
 };
 

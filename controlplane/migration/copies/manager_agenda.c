@@ -45,7 +45,7 @@ static void add_changed_entries(struct replica_manager *manager)
 
 	for (uint32_t p = 0; p < cluster_owners(manager->options.cluster)->partition_count; p++) {
 		const struct partition_entry *entry = cluster_entry(manager->options.cluster, p);
-		uint64_t version = (uint64_t)entry->epoch << 32 | entry->change;
+		uint64_t version = partition_entry_number(entry);
 
 		if (agenda->entries[p] != version)
 			partition_set_add(&agenda->due, p);

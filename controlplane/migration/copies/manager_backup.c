@@ -340,7 +340,6 @@ static void resume(struct replica_manager *manager, struct replica *replica)
 	const struct copy_note offer = replica->held.offer;
 
 	turn_to_offer(manager, &replica->held);
-	replica->giving.target = 0;
 	if (offer.version == replica->held.version)
 		follow(manager, replica, PARTITION_RESUME_COPY);
 	else
@@ -391,7 +390,7 @@ static bool expects_new_owner(const struct replica *replica)
 {
 	if (replica->taking.job != 0 && replica->entry.epoch != 0)
 		return true;
-	return !replica->held.has_peer_served;
+	return !replica->held.has_peer_served || replica->entry.epoch > replica->held.first.epoch;
 }
 
 /* This node could win a claim and end before it serves. The snapshot of the stopped owner would then count as outdated, and as a loss. */
@@ -407,6 +406,9 @@ static bool stops_after_owner(const struct replica_manager *manager, const struc
 
 static void step_following(struct replica_manager *manager, struct replica *replica)
 {
+	if (replica->held.has_peer_served)
+		replica->giving.target = 0;
+	swap_bid(manager, replica);
 	if (!expects_new_owner(replica))
 		replica->held.expecting_ms = 0;
 	else if (replica->held.expecting_ms == 0)
@@ -502,7 +504,10 @@ void backup_claim(struct replica_manager *manager, struct replica *replica)
 			backups[count++] = *instance;
 	}
 	backup_begin_claiming(manager, replica);
-	ownership_take(manager, replica, &replica->entry);
+	if (swap_is_successor(manager, replica))
+		ownership_adopt(replica);
+	else
+		ownership_take(manager, replica, &replica->entry);
 	ownership_set_backups(manager, replica, backups);
 }
 
@@ -593,7 +598,7 @@ static bool is_named_by_table(const struct replica_manager *manager, const struc
 static uint32_t find_reminder_ms(const struct replica_manager *manager,
 				 const struct replica *replica)
 {
-	if (held_is_releasing(&replica->held))
+	if (held_is_releasing(&replica->held) || replica->giving.target != 0)
 		return MANAGER_REPEAT_MS;
 	return is_named_by_table(manager, replica)
 		       ? HOLDING_MS *
@@ -611,7 +616,8 @@ static void remind_peer(struct replica_manager *manager, struct replica *replica
 	    !move_target_awaits_winner(manager, replica))
 		return;
 	if (!is_named_by_table(manager, replica))
-		held->tell_at_ms = RTE_MIN(held->tell_at_ms, manager->now_ms + HOLDING_MS);
+		held->tell_at_ms = RTE_MIN(held->tell_at_ms,
+					   manager->now_ms + find_reminder_ms(manager, replica));
 	if (!manager_is_due(manager, &held->tell_at_ms, find_reminder_ms(manager, replica)) ||
 	    !manager_find(manager, &held->peer.instance))
 		return;
@@ -622,11 +628,14 @@ static void remind_peer(struct replica_manager *manager, struct replica *replica
 			    held->number);
 	else
 		manager_tell(manager, held->peer.instance.id,
-			     &(struct copy_note){
-				     .kind = COPY_NOTE_HOLDING,
-				     .partition = replica->partition,
-				     .copy = held->number,
-				     .epoch = held->has_peer_served ? 0 : held->first.epoch });
+			     &(struct copy_note){ .kind = COPY_NOTE_HOLDING,
+						  .partition = replica->partition,
+						  .copy = held->number,
+						  .epoch = held->has_peer_served &&
+									   replica->entry.epoch <=
+										   held->first.epoch
+								   ? 0
+								   : held->first.epoch });
 }
 
 void backup_step(struct replica_manager *manager, struct replica *replica)

@@ -6,9 +6,6 @@
 #include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/recovery/contract.h"
 
-/* Between two attempts to hand over. */
-#define HAND_OVER_PAUSE_MS 1000u
-
 void owner_begin(struct replica_manager *manager, struct replica *replica)
 {
 	replica->entry = *cluster_entry(manager->options.cluster, replica->partition);
@@ -169,7 +166,10 @@ static void hand_over(struct replica_manager *manager, struct replica *replica,
 	 */
 	if (manager_has_closed(manager, &target->peer.instance))
 		return;
-	if (!manager_is_due(manager, &replica->owner.hand_over_at_ms, HAND_OVER_PAUSE_MS) ||
+	if (swap_offer(manager, replica, target))
+		return;
+	/* A target of release 0.5.0 claims only after its release, while the requests wait. */
+	if (!manager_is_due(manager, &replica->owner.hand_over_at_ms, MANAGER_HAND_OVER_PAUSE_MS) ||
 	    !owner_park(manager, replica, PARTITION_ALL_FENCED))
 		return;
 	manager_command(manager, replica, PARTITION_COPY_DRAIN)->slot =
@@ -179,7 +179,7 @@ static void hand_over(struct replica_manager *manager, struct replica *replica,
 /* This is a hand-over to itself: requests wait, the backups get the last writes, and they go on with their copies in the next epoch. */
 static void renew_epoch(struct replica_manager *manager, struct replica *replica)
 {
-	if (!manager_is_due(manager, &replica->owner.hand_over_at_ms, HAND_OVER_PAUSE_MS) ||
+	if (!manager_is_due(manager, &replica->owner.hand_over_at_ms, MANAGER_HAND_OVER_PAUSE_MS) ||
 	    !manager_prepare(manager, COPY_MOVE_TARGET) ||
 	    !owner_park(manager, replica, PARTITION_ALL_FENCED))
 		return;
@@ -227,6 +227,8 @@ static void step_steady(struct replica_manager *manager, struct replica *replica
 void owner_step(struct replica_manager *manager, struct replica *replica)
 {
 	follow_proposal(replica);
+	if (swap_step_owner(manager, replica))
+		return;
 	if (is_deposed(manager, replica)) {
 		manager->deposals += replica_is(replica, MANAGER_OWNING);
 		if (manager->backups_wanted == 0 && replica_is(replica, MANAGER_OWNING) &&
@@ -263,6 +265,7 @@ static enum held_state find_former_state(const struct sent_copy *successor)
 void owner_step_down(struct replica_manager *manager, struct replica *replica,
 		     const struct sent_copy *successor)
 {
+	const bool is_swapped = successor && successor == swap_find_successor(manager, replica);
 	struct held_copy *held = &replica->held;
 
 	held_begin(held, find_former_state(successor));
@@ -277,6 +280,8 @@ void owner_step_down(struct replica_manager *manager, struct replica *replica,
 	}
 	held->claim_at_ms =
 		manager->now_ms + manager_times_of(manager, &held->peer.instance).stream_lease_ms;
+	if (is_swapped)
+		swap_follow_successor(held);
 	replica->owner = (struct owner_side){ 0 };
 	manager_move(manager, replica, MANAGER_CLOSED);
 }
@@ -310,6 +315,9 @@ static void serve(struct replica_manager *manager, struct replica *replica)
 	manager_move(manager, replica, MANAGER_OWNING);
 	recovery_hold(manager->options.cluster, replica->partition, true);
 	membership_name(manager->members, was->peer.instance.id, name);
+	if (held_has_save_due(was))
+		manager->inherited_save_due_ms =
+			RTE_MIN(manager->inherited_save_due_ms, was->save_due_ms);
 	if (is_failover(was)) {
 		manager->counters.failovers++;
 		failover_log_note(&manager->failovers, name, manager->now_ms);
@@ -326,8 +334,10 @@ static void end_drain(struct replica_manager *manager, struct replica *replica)
 	const bool is_renewing = replica->owner.is_renewing;
 
 	replica->owner.is_renewing = false;
-	if (!replica->command.is_ok)
+	if (!replica->command.is_ok) {
+		swap_take_back(manager, replica);
 		return;
+	}
 	owner_step_down(manager, replica,
 			is_renewing ? NULL : &replica->owner.copies[replica->command.slot]);
 	if (is_renewing) {
@@ -359,14 +369,16 @@ void owner_done(struct replica_manager *manager, struct replica *replica)
 
 /* ---- notes ---- */
 
-void owner_tell_serving(struct replica_manager *manager, const struct replica *replica, uint64_t to)
+void owner_tell_serving(struct replica_manager *manager, struct replica *replica, uint64_t to)
 {
-	/* The note is about no copy, but one with the number 0 would be refused. */
+	const struct sent_copy *copy = sending_find(replica, to);
+
+	/* A note with the number 0 would be refused. */
 	manager_tell(manager, to,
 		     &(struct copy_note){ .kind = COPY_NOTE_SERVING,
 					  .partition = replica->partition,
 					  .epoch = replica->entry.epoch,
-					  .copy = 1 });
+					  .copy = copy ? copy->number : 1 });
 }
 
 /* Right after a hand-over the other backups hear from the new owner. */

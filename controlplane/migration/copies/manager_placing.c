@@ -176,8 +176,13 @@ static enum rank rank_of(const struct replica_manager *manager, const struct rep
 
 	if (!is_usable(copy))
 		return RANK_NONE;
+	/* The target of a move serves before it drops a leaving backup, so that no request awaits that commit. */
 	if (is_leaving(manager, copy))
-		return find_missing(manager, replica) ? RANK_LEAVING : RANK_NONE;
+		return (replica_is(replica, MANAGER_PROMOTING) &&
+			held_is_released(&replica->held)) ||
+				       find_missing(manager, replica)
+			       ? RANK_LEAVING
+			       : RANK_NONE;
 	if (is_overdue(manager, copy))
 		return RANK_SILENT;
 	if (copy->peer.instance.id == replica->giving.target)

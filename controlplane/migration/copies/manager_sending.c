@@ -11,6 +11,8 @@
 #define PUT_OFF_MAX 6u
 /* A copy is given up when writes have overrun its stream during so many scans in a row. */
 #define RESCANS_MAX 12u
+/* A new backup gets so many further scans at full speed. Then the partition's writers are slowed. */
+#define RESCANS_UNSLOWED 2u
 /* Between two questions to a worker whose stream has to drain first. */
 #define DRAINING_MS 2u
 /* A node that stops holds writes back after so many failures: else its items would be lost. */
@@ -109,7 +111,9 @@ struct sent_copy *sending_begin(struct replica_manager *manager, struct replica 
 					    .number =
 						    world_random_u64(manager->options.world) | 1 };
 		set_state(manager, copy, SENT_INVITED);
-		invite(manager, replica, copy);
+		swap_adopt_former_owner(replica, copy);
+		if (copy->state == SENT_INVITED)
+			invite(manager, replica, copy);
 		return copy;
 	}
 	return NULL;
@@ -126,6 +130,7 @@ static bool give_up(struct replica_manager *manager, struct replica *replica,
 	copy->is_given_up = true;
 	owner->invite_at_ms =
 		manager->now_ms + migration_backoff_ms(RETRY_MS, owner->failures++, RETRY_MS_MAX);
+	owner->was_overrun = reason == MIGRATION_DELTAS_LOST;
 	manager->counters.differed += reason == MIGRATION_MISMATCH;
 	if (copy->is_for_move && replica->giving.target != 0)
 		replica->giving.obstacle = reason;
@@ -266,6 +271,8 @@ static bool give(struct replica_manager *manager, struct replica *replica,
 	command->token = copy->peer.token_out;
 	command->ipv4 = copy->peer.ipv4;
 	command->is_cold = copy->is_cold;
+	command->slows_writers = copy->kind == COPY_BACKUP &&
+				 (copy->rescans >= RESCANS_UNSLOWED || replica->owner.was_overrun);
 	return true;
 }
 
@@ -365,6 +372,7 @@ void sending_done(struct replica_manager *manager, struct replica *replica)
 		begin_sync(manager, replica, copy);
 	} else {
 		manager->counters.resumed += command->kind == PARTITION_COPY_ON;
+		replica->owner.was_overrun = false;
 		set_state(manager, copy, SENT_NEEDED);
 	}
 }

@@ -23,6 +23,8 @@
 
 /* Between two times that the same note is sent. */
 #define MANAGER_REPEAT_MS 100u
+/* Between two attempts to hand over. */
+#define MANAGER_HAND_OVER_PAUSE_MS 1000u
 
 enum sent_state {
 	SENT_NONE,
@@ -72,6 +74,8 @@ struct giving_side {
 	uint32_t attempt;
 	enum migration_reason obstacle; /* of the last attempt */
 	uint64_t refused_job;           /* the last one that was cancelled */
+	/* The target was asked to swap places in the entry with this partition_entry_number(). */
+	uint64_t offered;
 };
 
 /* The move that this node asks for. */
@@ -81,6 +85,7 @@ struct taking_side {
 	enum migration_reason obstacle;
 	uint64_t tell_at_ms;
 	uint64_t served_ms; /* when the owner last said that it is at work */
+	uint64_t offered;   /* See struct giving_side. */
 };
 
 /* OWNING and PROMOTING. */
@@ -90,6 +95,8 @@ struct owner_side {
 	uint64_t invite_at_ms;
 	uint64_t hand_over_at_ms;
 	bool is_renewing;          /* its drain is for a new epoch, and not for a new owner */
+	bool is_taking_back;       /* See swap_take_back(). */
+	bool was_overrun;          /* Its last failed copy could not keep up with the writes. */
 	uint64_t candidates_stamp; /* the replica manager's, when the failures were counted */
 };
 
@@ -188,6 +195,9 @@ struct replica_manager {
 	uint32_t sending_count;
 	uint32_t role_count; /* partitions that are not MANAGER_IDLE */
 	uint64_t deposals;
+	/* See manager_set_save_due(). */
+	uint64_t save_due_ms;
+	uint64_t inherited_save_due_ms;
 	uint64_t repair_at_ms; /* No missing copy is begun before. */
 	struct refill refill;
 	struct spare_room spare;
@@ -244,6 +254,15 @@ static inline bool replica_is_decided(const struct replica *replica)
 static inline bool replica_is_owner(const struct replica *replica)
 {
 	return replica_is(replica, MANAGER_OWNING) || replica_is(replica, MANAGER_PROMOTING);
+}
+
+/* Whether this node has proposed itself as the owner, and does not serve yet. */
+static inline bool replica_is_taking_over(const struct replica *replica)
+{
+	if (replica_is(replica, MANAGER_FOLLOWING))
+		return held_by_backup(&replica->held) &&
+		       !replica_proposal_is(replica, PROPOSAL_NONE);
+	return replica_is(replica, MANAGER_CLAIMING) || replica_is(replica, MANAGER_PROMOTING);
 }
 
 static inline bool replica_is_mine(const struct replica_manager *manager,
@@ -387,6 +406,32 @@ void move_target_verified(struct replica_manager *manager, struct replica *repli
 void move_target_hear(struct replica_manager *manager, struct replica *replica, uint64_t from,
 		      const struct copy_note *note);
 
+/* --- manager_swap.c: the hand-over with backups --- */
+
+/* Asks the target to propose the swap. Returns false if one end is of release 0.5.0. */
+bool swap_offer(struct replica_manager *manager, struct replica *replica,
+		const struct sent_copy *target);
+/* Returns the backup that the table has made the owner in this owner's place, or NULL. */
+const struct sent_copy *swap_find_successor(const struct replica_manager *manager,
+					    const struct replica *replica);
+/* Takes the owner's step if the table has a successor. Returns false if it has none. */
+bool swap_step_owner(struct replica_manager *manager, struct replica *replica);
+/* Claims the partition back if the table has a successor, which this owner has not released. */
+void swap_take_back(struct replica_manager *manager, struct replica *replica);
+/* Lets a former owner become the backup of its successor, as if that had sent RESUME. */
+void swap_follow_successor(struct held_copy *held);
+/* Whether the table has made this backup the owner. */
+bool swap_is_successor(const struct replica_manager *manager, const struct replica *replica);
+/* Proposes the swap if the owner has offered it, and this backup still wants the partition. */
+void swap_bid(struct replica_manager *manager, struct replica *replica);
+/* Returns false if the note is not for the successor in a swap. */
+bool swap_hear(const struct replica_manager *manager, struct replica *replica, uint64_t from,
+	       const struct copy_note *note);
+/* If the new copy goes to the former owner, gives it the number and state that that one expects. */
+void swap_adopt_former_owner(const struct replica *replica, struct sent_copy *copy);
+/* Parks the requests of all swaps that a new table has, before the workers get its routes. */
+void swap_park_all(struct replica_manager *manager);
+
 /* --- The roles: a step while no command is under way, the end of a command, and a note --- */
 
 void owner_begin(struct replica_manager *manager, struct replica *replica);
@@ -396,8 +441,7 @@ void owner_step(struct replica_manager *manager, struct replica *replica);
 void owner_done(struct replica_manager *manager, struct replica *replica);
 void owner_hear_holder(struct replica_manager *manager, struct replica *replica, uint64_t from,
 		       const struct copy_note *note);
-void owner_tell_serving(struct replica_manager *manager, const struct replica *replica,
-			uint64_t to);
+void owner_tell_serving(struct replica_manager *manager, struct replica *replica, uint64_t to);
 /* Parks the partition's requests. False: no memory. */
 bool owner_park(struct replica_manager *manager, struct replica *replica,
 		enum partition_access access);

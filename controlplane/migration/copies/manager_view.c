@@ -37,6 +37,9 @@ struct manager_view manager_view(const struct replica_manager *manager, uint32_t
 		.has_move_target = replica_has_move_target(replica),
 		.may_be_stale = replica->may_be_stale,
 		.is_being_replaced = spare_is_being_replaced(manager, replica),
+		.has_save_due = replica_is_owner(replica) ? held_has_save_due(&replica->held)
+							  : replica_is_mine(manager, replica) &&
+								    replica->held.save_due_ms != 0,
 		.may_be_last =
 			replica_has_move_target(replica) && held_has_handed_items(&replica->held),
 	};
@@ -95,6 +98,8 @@ static enum migration_source_state phase_of_giving(const struct replica *replica
 	if (replica->has_command && (replica->command.kind == PARTITION_FREEZE ||
 				     replica->command.kind == PARTITION_COPY_DRAIN))
 		return SOURCE_FENCING;
+	if (replica->giving.offered == partition_entry_number(&replica->entry))
+		return SOURCE_FENCING;
 	if (copy && copy->is_for_move)
 		return phase_of_copy(copy);
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
@@ -124,12 +129,12 @@ bool manager_view_giving(const struct replica_manager *manager, uint32_t partiti
 	view->attempt = RTE_MAX(replica->giving.attempt, 1u);
 	view->peer = replica->giving.target;
 	view->phase = phase_of_giving(replica);
-	view->is_in_doubt =
-		view->phase == SOURCE_COMMITTING && !replica_is(replica, MANAGER_CLOSED);
+	view->is_in_doubt = view->phase == SOURCE_COMMITTING && replica_is_taking_over(replica);
 	return replica->giving.target != 0 && !replica_is(replica, MANAGER_IDLE);
 }
 
-static enum migration_target_state phase_of_taking(const struct replica *replica)
+static enum migration_target_state phase_of_taking(const struct replica_manager *manager,
+						   const struct replica *replica)
 {
 	bool is_verified = replica->entry.epoch != 0 ||
 			   !replica_proposal_is(replica, PROPOSAL_NONE) ||
@@ -138,6 +143,8 @@ static enum migration_target_state phase_of_taking(const struct replica *replica
 	switch ((enum manager_role)replica->machine.state) {
 	case MANAGER_FOLLOWING:
 	case MANAGER_CLOSED:
+		if (replica_is_taking_over(replica) || swap_is_successor(manager, replica))
+			return TARGET_READY;
 		if (held_is_released(&replica->held) &&
 		    (replica->entry.epoch != 0 || replica_has_move_target(replica)))
 			return TARGET_READY;
@@ -161,7 +168,7 @@ uint64_t manager_view_taking(const struct replica_manager *manager, uint32_t par
 	view->job = replica->taking.job;
 	view->attempt = RTE_MAX(replica->taking.attempt, 1u);
 	view->reason = replica->taking.obstacle;
-	view->phase = phase_of_taking(replica);
+	view->phase = phase_of_taking(manager, replica);
 	view->is_in_doubt =
 		move_target_awaits_winner(manager, replica) ||
 		(replica_has_move_target(replica) && replica_is(replica, MANAGER_CLOSED) &&

@@ -61,6 +61,11 @@ void ownership_take(struct replica_manager *manager, struct replica *replica,
 	build_take_on(manager, &replica->proposal, known);
 }
 
+void ownership_adopt(struct replica *replica)
+{
+	replica->proposal = (struct proposal){ .state = PROPOSAL_DECIDED, .next = replica->entry };
+}
+
 void ownership_prepare(struct replica_manager *manager, struct replica *replica,
 		       const struct partition_entry *expected)
 {
@@ -206,7 +211,7 @@ void ownership_run(struct replica_manager *manager, struct replica *replica)
 /* ---- what follows from a decision ---- */
 
 /* The table names an owner before it serves. The other end of a move keeps its items until then, and backups watch it more closely. */
-bool ownership_announce(struct replica_manager *manager, const struct replica *replica)
+bool ownership_announce(struct replica_manager *manager, struct replica *replica)
 {
 	if (cluster_entry(manager->options.cluster, replica->partition)->epoch !=
 	    replica->entry.epoch)

@@ -45,6 +45,8 @@ void ownership_take(struct replica_manager *manager, struct replica *replica,
 void ownership_prepare(struct replica_manager *manager, struct replica *replica,
 		       const struct partition_entry *expected);
 void ownership_go_on(struct replica_manager *manager, struct replica *replica);
+/* Takes the place of a claim if the replica's entry has this node as the owner already. */
+void ownership_adopt(struct replica *replica);
 /* Proposes these backups, for the partition that this node owns or is taking. Nothing happens if the last proposal or entry has them. */
 void ownership_set_backups(struct replica_manager *manager, struct replica *replica,
 			   const struct node_instance backups[BACKUP_COUNT_MAX]);
@@ -62,6 +64,6 @@ void ownership_run(struct replica_manager *manager, struct replica *replica);
 /* --- What follows from a decision --- */
 
 /* This node is ready to serve by its decided entry. False: it must not, because there is a later one already. */
-bool ownership_announce(struct replica_manager *manager, const struct replica *replica);
+bool ownership_announce(struct replica_manager *manager, struct replica *replica);
 
 #endif

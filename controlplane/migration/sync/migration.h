@@ -119,6 +119,14 @@ struct migration_view {
 	uint64_t started_ms;  /* ago */
 };
 
+/* Whether the owner has let the partition go, or is about to. A cancel comes too late then. */
+static inline bool migration_is_decided(const struct migration_view *move)
+{
+	if (move->is_source)
+		return move->phase >= SOURCE_FENCING;
+	return move->phase == TARGET_READY || move->phase == TARGET_FINALIZING;
+}
+
 /* When an end of a migration, at work in this node, is to be looked after again. */
 enum migration_pace {
 	MIGRATION_RESTS,   /* nothing is under way */

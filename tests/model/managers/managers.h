@@ -23,6 +23,7 @@
  *
  *   - a node gets one of the faults; all faults are repaired;
  *   - a node dies, with or without proof: the first broken one, if there is one;
+ *   - the operator cancels the move at either end, if that end still allows it;
  *   - the message is held back; a message that was held back arrives. One that never does is lost.
  *
  * What is checked after each step, by the numbers of docs/internals/migration.md:
@@ -30,6 +31,9 @@
  *       with the table and backups, each node that the committed entry names has that write, or had it when it died
  *   11  at most one node may answer
  *   12  with one fault at most: a write is acknowledged at least every OUTAGE_MS, where the members can tell who is broken
+ *   29  with backups and without faults, no request is parked while the voters commit, and a cancelled move changes no owner
+ *
+ * With local acknowledgements, only a failover may lose writes.
  *
  * With one copy an operator claims the partition at one end of the move as soon as the other end is
  * dead, and counts as dead. A hasty operator also claims when the other end only counts as dead,
@@ -171,6 +175,7 @@ struct budgets {
 	uint32_t repairs;
 	uint32_t deaths;
 	uint32_t late;
+	uint32_t cancels;
 };
 
 struct state {
@@ -180,6 +185,7 @@ struct state {
 	uint64_t changed_ms; /* the last of those three; 0 = none yet */
 	uint32_t acked_by;
 	uint32_t victim; /* NODES = none yet */
+	bool is_cancelled;
 	struct budgets budgets;
 	struct table_image table; /* This one is committed. */
 	uint64_t asked_ms[NODES]; /* The leader last granted each node a lease then. */
@@ -220,6 +226,8 @@ struct model {
 	uint32_t has_witness; /* the last node */
 	uint32_t moves;       /* the partition, from node 0 to node 1, as the search begins */
 	uint32_t is_hasty;
+	uint32_t is_local; /* Owners acknowledge writes before their backups have them. */
+	uint32_t old_node; /* This node hands over as release 0.5.0 does. NODES means none. */
 	bool is_service_promised;
 	uint64_t begin_ms;
 	struct cluster_config config;

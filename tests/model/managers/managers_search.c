@@ -105,7 +105,8 @@ static bool is_named_in_vain(const struct host *host)
 	const struct state *state = &host->model->state;
 	const struct node_instance instance = instance_of(host->index);
 
-	return host->model->copies > 1 && partition_entry_names(&state->table.entry, &instance) &&
+	return host->model->copies > 1 && !host->model->is_local &&
+	       partition_entry_names(&state->table.entry, &instance) &&
 	       host->site->worker.version < state->acked;
 }
 
@@ -274,11 +275,38 @@ static void try_late(struct model *model, const struct state *before)
 	}
 }
 
+static void try_cancels(struct model *model, const struct state *before)
+{
+	for (uint32_t node = 0; node <= TARGET && !model->violation; node++) {
+		struct host *host = &model->hosts[node];
+		struct migration_view move;
+
+		if (!is_running(host->site) || !model->state.sites[TARGET].is_wanting)
+			continue;
+		if (node == TARGET)
+			manager_view_taking(host->manager, 0, &move);
+		else if (!manager_view_giving(host->manager, 0, &move))
+			continue;
+		if (migration_is_decided(&move))
+			continue;
+		model->state.budgets.cancels--;
+		model->state.is_cancelled = true;
+		if (node == TARGET)
+			manager_give_up(host->manager, 0, MIGRATION_CANCELLED);
+		else
+			manager_refuse(host->manager, 0);
+		host_run(host);
+		go_on(model, before, "the move is cancelled", node);
+	}
+}
+
 static void try_all(struct model *model, const struct state *before)
 {
 	bool is_first = before->victim == NODES;
 
 	try_late(model, before);
+	if (before->budgets.cancels > 0)
+		try_cancels(model, before);
 	if (is_first ? before->now_ms > model->begin_ms + FIRST_MS
 		     : before->sites[before->victim].is_dead)
 		return;

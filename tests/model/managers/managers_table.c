@@ -76,6 +76,20 @@ static void send_table(struct state *state, uint32_t to, uint64_t asked_ms)
 	message->news.asked_ms = asked_ms;
 }
 
+static void check_planned_commit(struct model *model)
+{
+	const struct state *state = &model->state;
+
+	if (model->copies == 1 || model->old_node <= TARGET || state->victim != NODES)
+		return;
+	for (uint32_t i = 0; i < NODES; i++) {
+		if (state->sites[i].worker.access != PARTITION_BY_ROUTE)
+			model->violation = "invariant 29: a parked request waits for a commit";
+	}
+	if (state->is_cancelled && state->table.entry.owner.id != id_of(0))
+		model->violation = "invariant 29: a cancelled move changes the owner";
+}
+
 /* Each commit goes to the active members. Rows have no versions here, because only the leader sets them and it is never late. */
 static void commit(struct model *model, const struct table_command *command)
 {
@@ -86,6 +100,7 @@ static void commit(struct model *model, const struct table_command *command)
 		return;
 	state->table.index++;
 	state->table.entry = model->table->entries[0];
+	check_planned_commit(model);
 	for (uint32_t i = 0; i < NODES; i++)
 		state->table.standings[i] = model->table->members[i].standing;
 	for (uint32_t i = 0; i < NODES; i++) {

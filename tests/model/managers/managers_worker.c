@@ -117,6 +117,11 @@ static bool takes_writes(const struct host *host)
 	return is_serving(host) && host->site->worker.access == PARTITION_BY_ROUTE;
 }
 
+static bool acknowledges_at_once(const struct host *host)
+{
+	return host->model->copies == 1 || (host->model->is_local && worker_may_answer(host));
+}
+
 static void execute_write(const struct host *host)
 {
 	struct worker *worker = &host->site->worker;
@@ -145,7 +150,7 @@ void worker_tick(struct host *host)
 		ping(host, (host->index + i) % NODES);
 	if (is_writing)
 		execute_write(host);
-	if (!exchange_all(host) || !is_writing)
+	if (!(exchange_all(host) || acknowledges_at_once(host)) || !is_writing)
 		return;
 	acknowledge(host);
 	if (!(host->site->defects & DEFECT_DATA) && table_gives_lease(host))
@@ -266,6 +271,9 @@ int dataplane_submit(struct dataplane *dataplane, struct partition_command *comm
 		command->is_ok = worker->version == command->digest;
 		break;
 	case PARTITION_FINALIZE:
+		if (host->model->is_local &&
+		    held_is(&host->manager->replica->held, BACKUP_ABANDONED))
+			host->model->state.acked = worker->version;
 		host->site->has_taken_over = true;
 		host->model->takeovers++;
 		break;
@@ -277,13 +285,13 @@ int dataplane_submit(struct dataplane *dataplane, struct partition_command *comm
 	return 0;
 }
 
-/* With one copy a last write is acknowledged just before, and is still in the stream. */
+/* If no reply waits for a copy, a last write is acknowledged just before, and is still in the stream. */
 int dataplane_set_access(struct dataplane *dataplane, uint32_t partition __rte_unused,
 			 enum partition_access access)
 {
 	const struct host *host = host_of(dataplane);
 
-	if (host->model->copies == 1 && takes_writes(host)) {
+	if (acknowledges_at_once(host) && takes_writes(host)) {
 		execute_write(host);
 		acknowledge(host);
 	}

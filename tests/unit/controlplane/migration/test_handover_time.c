@@ -25,16 +25,19 @@ static void without_moves_a_gigabyte_takes_a_second(void)
 	const struct handover_speed speed = { 0 };
 	const struct handover_load scattered = { .bytes = 100, .items = 1, .partitions = 4096 };
 
-	CU_ASSERT_EQUAL(handover_time_ms(&speed, &ten_gb, 0), PLAN_MS + 10000);
-	CU_ASSERT_EQUAL(handover_time_ms(&speed, &scattered, 0), PLAN_MS + 4096);
+	CU_ASSERT_EQUAL(handover_time_ms(&speed, &ten_gb, 0, HANDOVER_AT_BEST), PLAN_MS + 10000);
+	CU_ASSERT_EQUAL(handover_time_ms(&speed, &ten_gb, 0, HANDOVER_AS_USUAL), PLAN_MS + 100000);
+	CU_ASSERT_EQUAL(handover_time_ms(&speed, &scattered, 0, HANDOVER_AT_BEST), PLAN_MS + 4096);
 }
 
 static void a_limit_of_the_rate_counts_when_it_is_lower(void)
 {
 	const struct handover_speed speed = { 0 };
 
-	CU_ASSERT_EQUAL(handover_time_ms(&speed, &ten_gb, 85000000), PLAN_MS + 100000);
-	CU_ASSERT_EQUAL(handover_time_ms(&speed, &ten_gb, 85000000000), PLAN_MS + 10000);
+	CU_ASSERT_EQUAL(handover_time_ms(&speed, &ten_gb, 85000000, HANDOVER_AT_BEST),
+			PLAN_MS + 100000);
+	CU_ASSERT_EQUAL(handover_time_ms(&speed, &ten_gb, 85000000000, HANDOVER_AT_BEST),
+			PLAN_MS + 10000);
 }
 
 static void measured_moves_replace_the_assumption_and_fade(void)
@@ -42,9 +45,11 @@ static void measured_moves_replace_the_assumption_and_fade(void)
 	struct handover_speed speed = { 0 };
 
 	send_batches(&speed, 200, 10, true);
-	CU_ASSERT_DOUBLE_EQUAL((double)handover_time_ms(&speed, &ten_gb, 0), PLAN_MS + 100000, 10);
+	CU_ASSERT_DOUBLE_EQUAL((double)handover_time_ms(&speed, &ten_gb, 0, HANDOVER_AT_BEST),
+			       PLAN_MS + 100000, 10);
 	send_batches(&speed, 200000, 2, true);
-	CU_ASSERT_DOUBLE_EQUAL((double)handover_time_ms(&speed, &ten_gb, 0), PLAN_MS + 20000, 10);
+	CU_ASSERT_DOUBLE_EQUAL((double)handover_time_ms(&speed, &ten_gb, 0, HANDOVER_AT_BEST),
+			       PLAN_MS + 20000, 10);
 }
 
 static void pauses_and_moves_that_were_held_back_do_not_count(void)
@@ -53,7 +58,7 @@ static void pauses_and_moves_that_were_held_back_do_not_count(void)
 
 	send_batches(&speed, 200, 10, false);
 	send_batches(&speed, 200, 5000, true);
-	CU_ASSERT_EQUAL(handover_time_ms(&speed, &ten_gb, 0), PLAN_MS + 10000);
+	CU_ASSERT_EQUAL(handover_time_ms(&speed, &ten_gb, 0, HANDOVER_AT_BEST), PLAN_MS + 10000);
 }
 
 int main(void)

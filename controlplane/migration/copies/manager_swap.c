@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The end of a move with backups: the owner and its backup swap places. The voters commit the swap
+ * while the owner still serves, so no request waits for their disks.
+ *
+ *   owner                                    successor                    voters
+ *   BID -----------------------------------> proposes the swap ---------> commit
+ *   sees the entry, parks requests           sees the entry, parks requests
+ *   waits until its backups have all writes
+ *   RELEASE -------------------------------> takes no more of its copy
+ *   becomes a backup, READY ---------------> serves
+ *
+ * The entry alone lets nobody serve. The successor stays a backup, and gives the owner its lease,
+ * until it is released or has waited for that lease as in any failover. The owner cannot go on
+ * without that lease, because the table takes no change of the backups from it any more.
+ *
+ * If the last writes do not get through, the owner releases nobody and claims the partition back.
+ * It keeps its streams and its waiting replies meanwhile, so no write and no backup is lost. If a
+ * backup has begun a failover, that needs a commit too, and the table lets only one of them win.
+ */
+#include "controlplane/cluster/cluster_moves.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/migration/copies/manager_state.h"
+#include "controlplane/recovery/contract.h"
+#include "dataplane/wire/wire_format.h"
+#include "storage/prng.h"
+
+/* Both ends compute the number of the copy in the opposite direction, so the former owner need not
+ * wait for a RESUME.
+ */
+static uint64_t reverse_number(uint64_t number)
+{
+	return prng_next(&(struct prng){ number }) | 1;
+}
+
+/* Whether the table's entry follows 'epoch' directly, names this node, and has this owner. */
+static bool is_swapped_to(const struct replica_manager *manager, const struct replica *replica,
+			  uint32_t epoch, const struct node_instance *owner)
+{
+	const struct partition_entry *own =
+		cluster_own_entry(manager->options.cluster, replica->partition);
+
+	return own->epoch == epoch + 1 && node_instance_equals(&own->owner, owner);
+}
+
+/* ---- the owner ---- */
+
+bool swap_offer(struct replica_manager *manager, struct replica *replica,
+		const struct sent_copy *target)
+{
+	const struct member *member = manager_find(manager, &target->peer.instance);
+	const uint64_t save_ms = RTE_MIN(manager->save_due_ms, manager->inherited_save_due_ms);
+
+	if (!member ||
+	    !(member->node.features & gossip_self(manager->gossip)->features & WIRE_FEATURE_SWAPS))
+		return false;
+	if (!manager_is_due(manager, &replica->owner.hand_over_at_ms, MANAGER_REPEAT_MS))
+		return true;
+	replica->giving.offered = partition_entry_number(&replica->entry);
+	manager_tell(manager, target->peer.instance.id,
+		     &(struct copy_note){ .kind = COPY_NOTE_BID,
+					  .partition = replica->partition,
+					  .copy = target->number,
+					  .epoch = replica->entry.epoch,
+					  .change = replica->entry.change,
+					  .items = save_ms - RTE_MIN(save_ms, manager->now_ms) });
+	return true;
+}
+
+/* This reads only the table, because the commit may come after the owner has given the move up. */
+const struct sent_copy *swap_find_successor(const struct replica_manager *manager,
+					    const struct replica *replica)
+{
+	const struct sent_copy *copies = replica->owner.copies;
+
+	if (!replica_is(replica, MANAGER_OWNING) || replica->may_be_stale)
+		return NULL;
+	for (const struct sent_copy *copy = copies; copy < copies + COPY_SLOTS; copy++) {
+		if (copy->is_named &&
+		    is_swapped_to(manager, replica, replica->entry.epoch, &copy->peer.instance))
+			return copy;
+	}
+	return NULL;
+}
+
+void swap_take_back(struct replica_manager *manager, struct replica *replica)
+{
+	if (!swap_find_successor(manager, replica))
+		return;
+	replica->owner.is_taking_back = true;
+	ownership_take(manager, replica,
+		       cluster_entry(manager->options.cluster, replica->partition));
+	ownership_set_backups(manager, replica, replica->entry.backups);
+}
+
+static void end_taking_back(struct replica_manager *manager, struct replica *replica)
+{
+	replica->owner.is_taking_back = false;
+	if (replica->may_be_stale || !ownership_announce(manager, replica))
+		return; /* It is deposed next. */
+	recovery_hold(manager->options.cluster, replica->partition, true);
+	replica->owner.hand_over_at_ms = manager->now_ms + MANAGER_HAND_OVER_PAUSE_MS;
+	replica->giving.obstacle = MIGRATION_PEER_SILENT;
+	manager_hurry(manager);
+	log_info(manager->options.log, "copies",
+		 "took a partition back: its last writes have not reached the replicas in time",
+		 "partition=%u epoch=%u", replica->partition, replica->entry.epoch);
+}
+
+bool swap_step_owner(struct replica_manager *manager, struct replica *replica)
+{
+	const struct sent_copy *successor = swap_find_successor(manager, replica);
+
+	if (replica->owner.is_taking_back) {
+		if (!replica_proposal_is(replica, PROPOSAL_OPEN))
+			end_taking_back(manager, replica);
+		return replica->owner.is_taking_back;
+	}
+	if (!successor ||
+	    (!replica->is_parking && !owner_park(manager, replica, PARTITION_ALL_FENCED)))
+		return false;
+	if (successor->is_given_up || sending_find_new(replica))
+		swap_take_back(manager, replica);
+	else
+		manager_command(manager, replica, PARTITION_COPY_DRAIN)->slot =
+			(uint32_t)(successor - replica->owner.copies);
+	return true;
+}
+
+void swap_follow_successor(struct held_copy *held)
+{
+	held->offerer = held->peer;
+	held->offer = (struct copy_note){ .kind = COPY_NOTE_RESUME,
+					  .kind_of_copy = COPY_BACKUP,
+					  .copy = reverse_number(held->number),
+					  .epoch = held->first.epoch + 1,
+					  .version = held->version };
+}
+
+/* ---- the successor ---- */
+
+static bool is_backup(const struct replica *replica)
+{
+	return replica->machine.state >= MANAGER_FOLLOWING &&
+	       replica->machine.state <= MANAGER_CLAIMING && held_by_backup(&replica->held);
+}
+
+bool swap_is_successor(const struct replica_manager *manager, const struct replica *replica)
+{
+	return is_backup(replica) &&
+	       is_swapped_to(manager, replica, replica->held.first.epoch, &manager->self);
+}
+
+/* The target proposes, and not the owner, so each end knows when a cancel comes too late. */
+void swap_bid(struct replica_manager *manager, struct replica *replica)
+{
+	struct partition_entry next = replica->entry;
+
+	if (replica_proposal_is(replica, PROPOSAL_LOST) ||
+	    replica->entry.epoch > replica->proposal.next.epoch)
+		ownership_withdraw(replica);
+	if (replica->taking.job == 0 || replica->entry.epoch == 0 ||
+	    replica->taking.offered != partition_entry_number(&replica->entry) ||
+	    !replica_proposal_is(replica, PROPOSAL_NONE) || !manager->is_able)
+		return;
+	replica->taking.offered = 0;
+	next.backups[1] = next.backups[next.backups[0].id == manager->self.id];
+	next.backups[0] = next.owner;
+	ownership_take(manager, replica, &replica->entry);
+	ownership_set_backups(manager, replica, next.backups);
+}
+
+/* A former owner repeats HOLDING until its successor serves, so RELEASE and READY may be lost. */
+bool swap_hear(const struct replica_manager *manager, struct replica *replica, uint64_t from,
+	       const struct copy_note *note)
+{
+	struct held_copy *held = &replica->held;
+
+	if (!is_backup(replica) || from != held->peer.instance.id)
+		return false;
+	/* An owner that has taken the partition back sends the same copy in a later epoch. */
+	if ((note->kind == COPY_NOTE_BID || note->kind == COPY_NOTE_SERVING) &&
+	    note->copy == held->number && note->epoch > held->first.epoch)
+		held->first = (struct partition_entry){ .epoch = note->epoch };
+	if (note->kind == COPY_NOTE_BID && note->copy == held->number) {
+		replica->taking.offered = partition_entry_number(
+			&(struct partition_entry){ .epoch = note->epoch, .change = note->change });
+		held->save_due_ms = manager->now_ms + RTE_MIN(note->items, (uint64_t)UINT32_MAX);
+		return true;
+	}
+	if ((note->kind != COPY_NOTE_READY && note->kind != COPY_NOTE_HOLDING) ||
+	    note->copy != reverse_number(held->number))
+		return false;
+	held->is_peer_following = true;
+	held_advance(held, BACKUP_RELEASED);
+	return true;
+}
+
+void swap_adopt_former_owner(const struct replica *replica, struct sent_copy *copy)
+{
+	const struct held_copy *held = &replica->held;
+
+	if (!replica_is(replica, MANAGER_PROMOTING) || !held_by_backup(held) ||
+	    replica->entry.epoch != held->first.epoch + 1 ||
+	    !node_instance_equals(&copy->peer.instance, &held->peer.instance))
+		return;
+	copy->number = reverse_number(held->number);
+	if (held->is_peer_following)
+		copy->state = SENT_READY;
+}
+
+/* ---- both ---- */
+
+void manager_set_save_due(struct replica_manager *manager, uint64_t at_ms)
+{
+	manager->save_due_ms = at_ms;
+	manager->inherited_save_due_ms = UINT64_MAX;
+}
+
+uint64_t manager_inherited_save_due(const struct replica_manager *manager)
+{
+	return manager->inherited_save_due_ms;
+}
+
+void swap_park_all(struct replica_manager *manager)
+{
+	const struct partition_set *due = &manager->agenda.due;
+
+	for (uint32_t p = partition_set_next(due, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(due, p + 1)) {
+		struct replica *replica = &manager->replica[p];
+		const bool is_news = swap_is_successor(manager, replica) &&
+				     replica->entry.owner.id != manager->self.id;
+
+		if (replica->is_parking || !(is_news || swap_find_successor(manager, replica)))
+			continue;
+		replica->since_ms = manager->now_ms;
+		owner_park(manager, replica, PARTITION_ALL_FENCED);
+	}
+}
