@@ -238,17 +238,18 @@ def pair(build: pathlib.Path, folder: pathlib.Path, options: Sequence[Mapping[st
 def init(build: pathlib.Path, files: pathlib.Path, count: int) -> list[object]:
     """Writes the files of a store, which has at least two nodes. Returns the options with which godwit-bench logs in."""
     output_of([str(build / "godwitctl"), "init", str(files), "--store", *HOSTS[:max(2, count)]])
+    output_of([str(build / "godwitctl"), "secure", "init", str(files), *HOSTS])  # The certificate also names hosts that may join.
     return ["--admin", f"{HOSTS[0]}:{HTTPS_PORT}", "--ca-file", files / "ca.pem", "--token-file", files / "app.secret"]
 
 
 @contextlib.contextmanager
 def from_init(build: pathlib.Path, files: pathlib.Path, options: Sequence[Mapping[str, object]], subject: Mapping[str, object],
-              inside: Sequence[Sequence[str]] = ()) -> Iterator[Pair]:
+              inside: Sequence[Sequence[str]] = (), first: int = 0) -> Iterator[Pair]:
     """Starts a node for each of 'options', which may only have addresses, sizes and the kind of port. 'subject' has any others."""
     written = files / "godwitd.yaml"
     with contextlib.ExitStack() as stack:
         nodes: list[Node] = []
-        for name, host, own, prefix in zip(ALL_NAMES, HOSTS, options, inside or [()] * len(options)):
+        for name, host, own, prefix in zip(ALL_NAMES[first:], HOSTS[first:], options, inside or [()] * len(options)):
             (disk := files / name).mkdir()
             text = written.read_text().replace("/etc/godwit", str(files)).replace("/var/lib/godwit", str(disk)).replace("*:", f"{host}:")
             # Under a limit, the node chooses the memory for items.

@@ -114,10 +114,11 @@ def godwit(run: Run, count: int, sizes: Mapping[str, object], inside: Sequence[S
             yield System(run.build, files, [node.server for node in members.nodes.values()], hosts * int(str(sizes.get("data.workers", 1))))
 
 
-def form(system: System, replicas: Sequence[str]) -> None:
+def form(system: System, replicas: Sequence[str], owners: int) -> None:
     ask, count = system.ask, len(system.hosts)
     for at, primary in enumerate(system.hosts):
-        ask(primary, "cluster", "addslotsrange", SLOTS * at // count, SLOTS * (at + 1) // count - 1)
+        if at < owners:
+            ask(primary, "cluster", "addslotsrange", SLOTS * at // owners, SLOTS * (at + 1) // owners - 1)
         ask(primary, "cluster", "meet", replicas[at], CLUSTER_PORT)
     for primary, other in itertools.combinations(system.hosts, 2):
         ask(primary, "cluster", "meet", other, CLUSTER_PORT)
@@ -133,7 +134,7 @@ def form(system: System, replicas: Sequence[str]) -> None:
 
 
 @contextlib.contextmanager
-def valkey(run: Run, count: int) -> Iterator[System]:
+def valkey(run: Run, count: int, without_slots: int = 0) -> Iterator[System]:
     """Starts primaries with a replica each. As with Godwit, clients log in, and all connections are encrypted."""
     hosts, replicas = ([f"127.{kind}.0.{at + 1}" for at in range(count)] for kind in (2, 3))
     with run.folder() as files, contextlib.ExitStack() as stack:
@@ -145,10 +146,10 @@ def valkey(run: Run, count: int) -> Iterator[System]:
         for host in hosts + replicas:
             more = (f"--bind {host} --bind-source-addr {host} --cluster-announce-ip {host} --cluster-enabled yes --tls-port {CLUSTER_PORT} "
                     f"--tls-cluster yes --tls-replication yes --tls-auth-clients no --repl-diskless-sync-delay 0 --requirepass {secret} "
-                    f"--masterauth {secret} --user app on >{secret} ~* +@all").split()
+                    f"--cluster-allow-replica-migration no --masterauth {secret} --user app on >{secret} ~* +@all").split()
             more += ["--tls-cert-file", f"{files}/ca.pem", "--tls-key-file", f"{files}/node.key", "--tls-ca-cert-file", f"{files}/ca.pem"]
             server = redis(stack.enter_context(run.folder()), (), "valkey-server", 0, more)
             server.stop_signal = signal.SIGKILL
             system.servers.append(stack.enter_context(server))
-        form(system, replicas)
+        form(system, replicas, count - without_slots)
         yield system

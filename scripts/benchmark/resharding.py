@@ -7,6 +7,7 @@ import pathlib
 import re
 import shutil
 import socket
+import ssl
 import subprocess
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -29,10 +30,16 @@ GENERATOR = "tests/bench/tcp_load"
 class Peer:
     """One server, for commands whose answer is a line, a number or a text."""
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, host: str = "127.0.0.1", files: pathlib.Path | None = None) -> None:
+        """With 'files', it uses TLS by their ca.pem, and logs in by their app.secret."""
         self.port = port
-        with socket.create_connection(("127.0.0.1", port), ANSWER_S_MAX) as connection:
+        connection = socket.create_connection((host, port), ANSWER_S_MAX)
+        if files:
+            connection = ssl.create_default_context(cafile=files / "ca.pem").wrap_socket(connection, server_hostname=host)
+        with connection:
             self.stream = connection.makefile("rwb")
+        if files:
+            self.ask(f"auth app {(files / 'app.secret').read_text()}")
         self.id = self.ask("cluster myid")
 
     def close(self) -> None:

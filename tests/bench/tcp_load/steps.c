@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Does what godwit-bench --steps --verify does, for a cluster of two servers in Redis' protocol: it
- * stores the keys, sends GETs at planned times, and reads every key at the end of its input. It
- * follows redirections. A GET that fails is counted as such, and not as answered.
+/* Does what godwit-bench --steps --verify does, for a cluster in Redis' protocol: it
+ * stores the keys, sends requests at planned times, and reads every key at the end of its input. It
+ * follows redirections. A request that fails is counted as such, and not as answered.
  */
 #include <err.h>
 #include <poll.h>
@@ -11,6 +11,7 @@
 #include "dataplane/loadgen/bench_step.h"
 #include "tests/bench/tcp_load/load.h"
 
+#define SERVERS_MAX 4u
 #define ALL_KEYS_WINDOW 256u
 #define REST_NS_MAX 1000000u
 #define OVERDUE_NS UINT64_C(1000000000)
@@ -22,7 +23,7 @@ struct steps {
 	uint64_t told_ns, answered_ns;
 	uint32_t waiting;
 	uint8_t owners[SLOTS];
-	struct client clients[2];
+	struct client clients[SERVERS_MAX];
 };
 
 static uint64_t now_ns(void)
@@ -36,23 +37,40 @@ static void ask(struct client *client, struct awaited asked)
 	client->awaited[(client->head - 1) % AWAITED_MAX] = asked;
 }
 
+/* A server need not run before it has keys, or before the first load begins. */
+static struct client *client_of(struct steps *steps, uint32_t server)
+{
+	if (!steps->clients[server].load)
+		client_connect(&steps->clients[server], steps->load, steps->load->servers[server]);
+	return &steps->clients[server];
+}
+
 static void ask_owner(struct steps *steps, struct awaited asked)
 {
 	if (steps->waiting++ == 0)
 		steps->answered_ns = now_ns();
-	ask(&steps->clients[steps->owners[key_slot(steps->load, asked.key)]], asked);
+	ask(client_of(steps, steps->owners[key_slot(steps->load, asked.key)]), asked);
 }
 
-/* Of two servers, a redirection can only name the other one. Returns false if 'line' is none. */
-static bool follow(struct steps *steps, uint8_t other, struct awaited asked, const char *line)
+/* Follows a redirection. Returns false if 'line' is none. */
+static bool follow(struct steps *steps, struct awaited asked, const char *line)
 {
-	if (strncmp(line, "-MOVED ", 7) == 0)
-		steps->owners[key_slot(steps->load, asked.key)] = other;
-	else if (strncmp(line, "-ASK ", 5) == 0)
-		resp_command(&steps->clients[other], "ASKING", 0, NULL);
-	else
+	const bool is_moved = strncmp(line, "-MOVED ", 7) == 0;
+	char address[64];
+	uint8_t other = 0;
+
+	if ((!is_moved && strncmp(line, "-ASK ", 5) != 0) ||
+	    sscanf(line, "%*s %*s %63s", address) != 1)
 		return false;
-	ask(&steps->clients[other], asked);
+	while (strcmp(address, steps->load->servers[other]) != 0) {
+		if (++other == steps->load->server_count)
+			errx(1, "a redirection names %s, which is no --server", address);
+	}
+	if (is_moved)
+		steps->owners[key_slot(steps->load, asked.key)] = other;
+	else
+		resp_command(client_of(steps, other), "ASKING", 0, NULL);
+	ask(client_of(steps, other), asked);
 	steps->tally->put_off++;
 	steps->tally->not_owner++;
 	return true;
@@ -79,27 +97,29 @@ static void count(struct steps *steps, const struct awaited *asked, struct reply
 static bool turn(struct steps *steps, int input, uint64_t ns)
 {
 	struct client *clients = steps->clients;
-	struct pollfd polled[] = { { clients[0].fd, POLLIN, 0 },
-				   { clients[1].fd, POLLIN, 0 },
-				   { input, POLLIN, 0 } };
+	struct pollfd polled[SERVERS_MAX + 1] = { [SERVERS_MAX] = { input, POLLIN, 0 } };
 	const struct awaited *asked;
 	struct reply reply;
 
-	client_transmit(&clients[0]);
-	client_transmit(&clients[1]);
-	ppoll(polled, 3, &(struct timespec){ .tv_nsec = (long)MIN(ns, REST_NS_MAX) }, NULL);
-	for (uint8_t i = 0; i < 2; i++) {
+	for (uint32_t i = 0; i < SERVERS_MAX; i++) {
+		polled[i] = (struct pollfd){ clients[i].load ? clients[i].fd : -1, POLLIN, 0 };
+		if (clients[i].load)
+			client_transmit(&clients[i]);
+	}
+	ppoll(polled, SERVERS_MAX + 1, &(struct timespec){ .tv_nsec = (long)MIN(ns, REST_NS_MAX) },
+	      NULL);
+	for (uint32_t i = 0; i < SERVERS_MAX; i++) {
 		if (!polled[i].revents)
 			continue;
 		client_receive(&clients[i]);
 		while ((asked = client_take(&clients[i], &reply)) != NULL) {
-			if (asked->start && !follow(steps, !i, *asked, reply.line))
+			if (asked->start && !follow(steps, *asked, reply.line))
 				count(steps, asked, reply);
 		}
 	}
 	if (steps->waiting > 0 && now_ns() - steps->answered_ns > PATIENCE_S * OVERDUE_NS)
 		errx(1, "a server does not answer");
-	return polled[2].revents != 0;
+	return polled[SERVERS_MAX].revents != 0;
 }
 
 static void tell(struct steps *steps)
@@ -125,9 +145,11 @@ static void ask_all_keys(struct steps *steps, const char *start)
 static uint64_t ask_planned(struct steps *steps, struct arrival *plan, uint64_t until_ns)
 {
 	for (; arrival_peek(plan) <= until_ns; arrival_advance(plan)) {
+		const char *start = rng_below(&steps->rng, 100) < steps->load->writes ? "+OK" : "$";
+
 		if (steps->waiting >= AWAITED_MAX / 2) /* Each may need an ASKING. */
 			return REST_NS_MAX;
-		ask_owner(steps, (struct awaited){ "$", rng_below(&steps->rng, steps->load->keys),
+		ask_owner(steps, (struct awaited){ start, rng_below(&steps->rng, steps->load->keys),
 						   arrival_peek(plan) });
 	}
 	return arrival_peek(plan) - until_ns;
@@ -139,8 +161,11 @@ static struct step run_step(struct steps *steps, struct step_reader *reader, str
 	struct arrival plan = { .start = UINT64_MAX };
 	char error[256] = "steps have no peak";
 
-	if (step.kind == STEP_RATE)
+	if (step.kind == STEP_RATE) {
+		for (uint32_t i = 0; i < steps->load->server_count; i++)
+			client_of(steps, i);
 		arrival_init(&plan, now_ns(), 1e9 / step.ops_per_second, 1, 0);
+	}
 	for (step.kind = STEP_NONE; step.kind == STEP_NONE || step.kind == STEP_MARK;) {
 		if (!turn(steps, reader->fd, ask_planned(steps, &plan, now_ns())))
 			continue;
@@ -162,14 +187,12 @@ void steps_run(const struct load *load)
 	static struct steps steps;
 	struct step_reader reader = { .fd = fileno(stdin) };
 
-	if (load->server_count != 2 || load->protocol != protocol_named("resp"))
-		errx(2, "steps need two servers with Redis' protocol");
+	if (load->server_count > SERVERS_MAX || load->protocol != protocol_named("resp"))
+		errx(2, "steps need Redis' protocol, and at most %u servers", SERVERS_MAX);
 	steps.load = load;
 	steps.tally = &tally;
 	steps.told_ns = now_ns();
 	rng_init(&steps.rng, 1, 0);
-	for (uint32_t i = 0; i < 2; i++)
-		client_connect(&steps.clients[i], load, load->servers[i]);
 	ask_all_keys(&steps, "+OK");
 	for (struct step step = { STEP_PAUSE, 0 }; step.kind != STEP_END;)
 		step = run_step(&steps, &reader, step);
