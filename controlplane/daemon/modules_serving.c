@@ -289,7 +289,7 @@ static void stop_workers(struct daemon *daemon)
 		dataplane_drain(daemon->dataplane, (uint32_t)(daemon->finish_by_ms - now_ms));
 	dataplane_stop(daemon->dataplane);
 	/* The others go on without this node now, however long its files take. */
-	if (cluster_intent(daemon->cluster)->is_stopping)
+	if (cluster_is_goodbye_urgent(daemon->cluster))
 		cluster_daemon_say_goodbye(daemon->membership);
 }
 

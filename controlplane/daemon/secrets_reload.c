@@ -242,10 +242,10 @@ static const struct {
 static bool reload_kind(struct secrets_reload *reload, enum secret_kind kind, bool is_repetition)
 {
 	char error[CLUSTER_ERROR_SIZE] = "";
-	bool is_done = kinds[kind].reload(reload, error) == 0;
+	const int result = kinds[kind].reload(reload, error);
+	const bool is_done = result == 0;
 
-	reload->has_hung[kind] =
-		world_now_ms(reload->log->world) + 1 >= reload->reading_ms + SECRET_FILE_RUNNING_MS;
+	reload->has_hung[kind] = result == -ETIMEDOUT;
 	if (!is_done && !(is_repetition && strcmp(error, reload->problems[kind]) == 0))
 		log_warning(reload->log, "secrets",
 			    "cannot use a file: the node keeps the keys, the token, the users and "
@@ -263,7 +263,6 @@ static void begin_reading(struct secrets_reload *reload)
 		return;
 	memcpy(reload->reading, reload->wanted, sizeof(reload->reading));
 	memset(reload->wanted, 0, sizeof(reload->wanted));
-	reload->reading_ms = world_now_ms(reload->log->world);
 	for (uint32_t i = 0; i < FILE_COUNT; i++) {
 		const char *path = (const char *)reload->options + files[i].path_offset;
 

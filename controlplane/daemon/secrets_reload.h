@@ -47,10 +47,9 @@ struct secrets_reload {
 	struct refusal_log refusals[CORE_REFUSAL_KINDS]; /* of the data port */
 	struct file_watch *watch;
 	struct event *event;
-	/* These kinds are read next, and these have been read since 'reading_ms', while 'timer' is set. */
+	/* These kinds are read next, and these are being read while 'timer' is set. */
 	enum secret_cause wanted[SECRET_KINDS];
 	enum secret_cause reading[SECRET_KINDS];
-	uint64_t reading_ms;
 	struct event *timer;
 	char problems[SECRET_KINDS][CLUSTER_ERROR_SIZE]; /* why the last reading failed; or "" */
 	uint32_t looks[SECRET_KINDS]; /* since the files of that kind have changed */

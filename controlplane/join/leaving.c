@@ -458,6 +458,11 @@ bool cluster_has_lost_last_duty(const struct cluster *cluster)
 	       !join_of(cluster)->is_claiming && !table_node_is_needed(cluster_table_node(cluster));
 }
 
+bool cluster_is_goodbye_urgent(const struct cluster *cluster)
+{
+	return cluster_intent(cluster)->is_stopping && has_member(cluster, is_taker);
+}
+
 void cluster_say_goodbye(struct cluster *cluster)
 {
 	if (cluster_config_of(cluster)->has_bus && gossip_is_joined(cluster_gossip(cluster)) &&

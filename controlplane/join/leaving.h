@@ -28,6 +28,10 @@ void cluster_tick_leaving(struct cluster *cluster);
  * times.
  */
 void cluster_say_goodbye(struct cluster *cluster);
+/* Whether members that go on serving wait for the good-bye, so that it must precede the last save.
+ * When all nodes stop it follows that save, so a backup still saves for an owner that is killed.
+ */
+bool cluster_is_goodbye_urgent(const struct cluster *cluster);
 
 /* ---- the progress of a stop ---- */
 

@@ -6,6 +6,8 @@
 
 /* To move an item costs as much as to move so many more bytes. */
 #define WORK_PER_ITEM 150u
+/* Beside requests, small items move at about a third of the measured speed. */
+#define BUSY_DIVISOR 3u
 /* A measurement counts from so long on, and fades when it has grown this long. */
 #define MEASURED_MS_MIN 1000u
 #define MEASURED_MS_MAX 60000u
@@ -41,8 +43,9 @@ void handover_speed_look(struct handover_speed *speed, const struct handover_loa
 uint64_t handover_time_ms(const struct handover_speed *speed, const struct handover_load *held,
 			  uint64_t bytes_per_s_max, enum handover_guess guess)
 {
+	const uint64_t ms = speed->ms * (guess == HANDOVER_AS_USUAL ? BUSY_DIVISOR : 1);
 	uint64_t work_per_ms =
-		speed->ms >= MEASURED_MS_MIN ? speed->work / speed->ms + 1 : (uint64_t)guess;
+		speed->ms >= MEASURED_MS_MIN ? speed->work / ms + 1 : (uint64_t)guess;
 	uint64_t copy_ms = work_of(held) / work_per_ms + held->partitions * PARTITION_MS;
 	uint64_t limited_ms = bytes_per_s_max ? held->bytes * 1000 / bytes_per_s_max : 0;
 

@@ -69,7 +69,7 @@ uint64_t migrator_wait_us(const struct migrator *migrator);
 /* Jobs that have ended so far, well or not. */
 uint32_t migrator_ended(const struct migrator *migrator);
 
-/* For looking. */
+/* Its callers only look, or tell it when this node saves. */
 struct replica_manager *migrator_manager(const struct migrator *migrator);
 const struct sync_trials *migrator_trials(const struct migrator *migrator);
 

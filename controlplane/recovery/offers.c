@@ -18,6 +18,7 @@
 #include "controlplane/table/cluster_table.h"
 #include "controlplane/table/partition_goal.h"
 #include "controlplane/table/table_message.h"
+#include "dataplane/wire/wire_format.h"
 #include "storage/version.h"
 
 /* These are the pauses between two rounds of asking members for their offers. The short one applies
@@ -233,6 +234,13 @@ static bool has_copies(const struct cluster *cluster, uint64_t id)
 	return false;
 }
 
+/* With replicas, a stopping node waits for no save, unless it runs release 0.5.0. */
+static bool stops_without_saves(const struct cluster *cluster, const struct node *node)
+{
+	return node->is_returning && cluster_backups_wanted(cluster) > 0 &&
+	       (node->features & WIRE_FEATURE_SWAPS);
+}
+
 /* A leaving member waits for saves only when all its copies are replaced. An earlier save would have to be repeated after each further move. */
 bool recovery_is_save_awaited(const struct cluster *cluster)
 {
@@ -240,7 +248,7 @@ bool recovery_is_save_awaited(const struct cluster *cluster)
 		const struct member *member = membership_living_at(cluster_members(cluster), i);
 
 		if (member && member->node.state == NODE_LEAVING &&
-		    !(member->node.is_returning && cluster_backups_wanted(cluster) > 0) &&
+		    !stops_without_saves(cluster, &member->node) &&
 		    !has_copies(cluster, member->node.id) && awaits_save(cluster, member))
 			return true;
 	}

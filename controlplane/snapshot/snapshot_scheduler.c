@@ -176,7 +176,7 @@ static struct snapshot_tenure find_tenure(const struct snapshot_scheduler *sched
 		return (struct snapshot_tenure){ row->epoch, row->epoch_last, breaks };
 	if (snapshot_restore_is_old(scheduler->options.restore, p) && !is_held)
 		return (struct snapshot_tenure){ 0 };
-	/* In the middle of a hand-over, which may still fail. A migration changes the map first, a move to a backup stops serving first. */
+	/* In the middle of a hand-over, which may still fail. Either the map or the service changes first. */
 	if (is_held != is_owned && scheduler->ledger.present[p].epoch_last != 0 &&
 	    scheduler->ledger.present[p].breaks == breaks)
 		return scheduler->ledger.present[p];
@@ -765,6 +765,15 @@ static bool is_filed_by(const struct member *giver)
 	       !(giver->node.health.troubles & NODE_TROUBLE_SNAPSHOT);
 }
 
+/* A cache waits for no other member's file, so it saves what has come to stay, as after a join. */
+static bool would_outlive_power_cut(const struct snapshot_scheduler *scheduler, uint32_t partition)
+{
+	const struct cluster *cluster = scheduler->options.cluster;
+
+	return !cluster_is_cache(cluster) || recovery_offers_items(cluster, partition) ||
+	       placement_home(cluster, partition).nodes[0] == scheduler->givers[partition];
+}
+
 /* Returns when the partitions that have come or gone make a save due. Each save writes all
  * partitions, so the moves of one plan share a save, and moves to backups cause none. That is safe
  * while some file keeps each partition that has come.
@@ -780,7 +789,7 @@ static uint64_t find_due_for_moves(const struct snapshot_scheduler *scheduler)
 			continue;
 		if (!is_filed_by(membership_find(cluster_members(cluster), scheduler->givers[p])))
 			return now_of(scheduler) + CHANGE_MS;
-		is_needed |= !scheduler->has_save_due[p];
+		is_needed |= !scheduler->has_save_due[p] || !would_outlive_power_cut(scheduler, p);
 	}
 	if (!is_needed)
 		return NEVER;
@@ -801,13 +810,15 @@ static void follow_changes(struct snapshot_scheduler *scheduler)
 {
 	bool lacks_member = look_at_members(scheduler) && !must_note_members(scheduler);
 	bool has_moved = look_at_partitions(scheduler);
+	const uint64_t inherited_ms = RTE_MAX(manager_inherited_save_due(scheduler->options.copies),
+					      now_of(scheduler) + CHANGE_MS);
 	uint64_t due_ms = NEVER;
 
 	if (lacks_member || is_misdated(scheduler) || is_awaited(scheduler))
 		due_ms = now_of(scheduler) + CHANGE_MS;
 	else if (has_moved || scheduler->change_at_ms != NEVER)
 		due_ms = find_due_for_moves(scheduler);
-	due_ms = RTE_MIN(due_ms, manager_inherited_save_due(scheduler->options.copies));
+	due_ms = RTE_MIN(due_ms, inherited_ms);
 	scheduler->change_at_ms = RTE_MIN(scheduler->change_at_ms, due_ms);
 	manager_set_save_due(scheduler->options.copies, find_next_save(scheduler));
 }

@@ -143,7 +143,7 @@ enum wire_feature {
 	/* The node answers the long PINGs of core_peer_path.h, and has pipes. Clients are not told. */
 	WIRE_FEATURE_TRIALS = 0x800000,
 	/* The node commits a hand-over before it parks requests. Clients are not told. */
-	WIRE_FEATURE_SWAPS = 0x40000000,
+	WIRE_FEATURE_SWAPS = 0x20000000,
 };
 
 /* Reply operation:

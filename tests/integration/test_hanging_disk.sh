@@ -21,7 +21,7 @@ form() {
 expect_no_wait() {
 	checked_load_end
 	expect_match "outcome" "$OUTCOME" ' 0 failed'
-	expect_at_most "the longest wait in ms" "$SLOWEST_MS" 1000
+	expect_at_most "the longest wait in ms" "$SLOWEST_MS" $((700 * TIME_FACTOR))
 }
 
 # The first save after a restart removes FILE.kept, and each SIGHUP reads four files.
@@ -48,14 +48,15 @@ test_the_control_thread_waits_for_no_disk() {
 	expect_no_wait
 }
 
+# The rate stands in for a large node. The time would suffice for the partitions that c owns, but not for its replicas too.
 test_a_stop_that_runs_out_of_time_is_foreseen_and_stalls_nobody() {
-	form --set cluster.handover_ms=500
+	form --set cluster.handover_ms=10000 --set migration.rate=300K
 	wait_until 10 eval 'ctl a cluster check --strict | grep -q "a stop of c would end"'
 	ctl a cluster check >"$WORK/output" || fail "the plain check fails too"
 	LOAD_RATE=500 checked_load_start 100
 	touch "$WORK/hangs"
 	node_signal c TERM
-	wait_until 20 owns a c 0
+	wait_until 60 has_replaced_c
 	expect_no_wait
 	! node_is_gone c || fail "c has not waited for its disk"
 	rm "$WORK/hangs"

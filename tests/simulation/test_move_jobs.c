@@ -7,6 +7,7 @@
 #include "controlplane/admin/cluster_json.h"
 #include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/placement/contract.h"
+#include "dataplane/replication/replication_state.h"
 #include "dataplane/wire/wire_partition.h"
 #include "tests/simulation/move_scenes.h"
 
@@ -356,10 +357,42 @@ QUIET_SCENE(an_owner_whose_last_writes_do_not_arrive_takes_the_partition_back, T
 	RUN_UNTIL(sim, 1000, owner_at(sim, 0, P) == sim_node_id(target));
 	RUN_UNTIL(sim, 3000, owner_at(sim, 0, P) == sim_node_id(0));
 	sim_mend(sim);
+	run_ms(sim, 100);
+	CU_ASSERT_EQUAL(partition_epoch(unit_dataplane_partition(data_at(sim, 0), P)),
+			epoch_at(sim, 0, P));
 	run_to_rest(sim);
 	CU_ASSERT_EQUAL(find_server(sim), target);
 	CU_ASSERT_EQUAL(counter_at(sim, 0, "migration_items_sent"), sent);
 	expect_values(sim, target);
+}
+
+static bool slows_writers(const struct sim *sim)
+{
+	const struct replication *replication = data_at(sim, 0)->node.cores[P % 2]->replication;
+
+	return replication && replication->slowing_count > 0;
+}
+
+/* The scene's own writes cannot be refused, so it slows them itself when the worker would. */
+QUIET_SCENE(a_repair_that_writes_keep_overrunning_slows_them, THREE_NODES)
+{
+	const struct node *backups[BACKUP_COUNT_MAX];
+	char error[CLUSTER_ERROR_SIZE];
+
+	fill(sim);
+	migrator_set_rate(migrator_at(sim, 0), 500000);
+	CU_ASSERT_EQUAL_FATAL(placement_set_copies(cluster_at(sim, 0), 2, error), 0);
+	for (uint32_t round = 0; round < 30 && !slows_writers(sim); round++) {
+		cut_data_network(sim);
+		items.writes_per_ms = 40;
+		run_ms(sim, 100);
+		sim_mend(sim);
+		items.writes_per_ms = 1;
+		run_ms(sim, 200);
+	}
+	CU_ASSERT_FATAL(slows_writers(sim));
+	RUN_UNTIL(sim, 5000, cluster_find_backups(cluster_at(sim, 0), P, backups) == 1);
+	CU_ASSERT_FALSE(slows_writers(sim));
 }
 
 int main(void)
@@ -377,6 +410,7 @@ int main(void)
 		UNIT_TEST(an_owner_whose_last_writes_do_not_arrive_takes_the_partition_back),
 		UNIT_TEST(after_a_move_with_one_copy_any_worker_still_answers_reads),
 		UNIT_TEST(a_move_asked_for_by_an_outdated_map_follows_the_new_owner),
+		UNIT_TEST(a_repair_that_writes_keep_overrunning_slows_them),
 		UNIT_TEST(writes_that_overrun_the_stream_do_not_restart_a_move),
 		{ NULL, NULL },
 	};

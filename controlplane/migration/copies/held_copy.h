@@ -108,11 +108,6 @@ static inline bool held_is_released(const struct held_copy *held)
 	       held_is(held, MOVE_TARGET_VERIFIED);
 }
 
-static inline bool held_has_save_due(const struct held_copy *held)
-{
-	return held_is(held, BACKUP_RELEASED) && held->save_due_ms != 0;
-}
-
 /* Whether this node has let go of the partition for its peer. */
 static inline bool held_is_releasing(const struct held_copy *held)
 {

@@ -33,6 +33,7 @@ void backup_drop(struct replica_manager *manager, struct replica *replica)
 			    replica->held.number);
 	full_sync_end(manager->options.syncs, replica->partition);
 	replica->entry = (struct partition_entry){ 0 };
+	replica->held.save_due_ms = 0;
 	if (replica->spare.kind != SPARE_SHELVED)
 		replica->spare.kind = SPARE_NONE;
 	manager_move(manager, replica, MANAGER_DROPPING);

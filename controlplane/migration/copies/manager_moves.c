@@ -48,16 +48,20 @@ static void watch_target(const struct replica_manager *manager, struct replica *
 
 void moves_step(struct replica_manager *manager, struct replica *replica)
 {
+	/* The owner may learn of a swap later than its successor, and must not give the move up. */
+	const uint64_t owner =
+		replica->taking.job != 0 && swap_is_successor(manager, replica)
+			? replica->held.peer.instance.id
+			: cluster_table_owner(cluster_owners(manager->options.cluster),
+					      replica->partition);
+
 	if (replica->giving.target != 0 && is_undecided(replica))
 		watch_target(manager, replica);
 	/* a node that has just started would decline the copy */
-	if (replica->taking.job != 0 && !replica_is_mine(manager, replica) &&
+	if (replica->taking.job != 0 && owner != manager->self.id &&
 	    (manager->is_able || !replica_is(replica, MANAGER_IDLE)) &&
 	    manager_is_due(manager, &replica->taking.tell_at_ms, MANAGER_REPEAT_MS))
-		manager_say(manager,
-			    cluster_table_owner(cluster_owners(manager->options.cluster),
-						replica->partition),
-			    COPY_NOTE_WANT, replica, replica->taking.job);
+		manager_say(manager, owner, COPY_NOTE_WANT, replica, replica->taking.job);
 }
 
 static void tell_status(struct replica_manager *manager, const struct replica *replica, uint64_t to,
@@ -118,7 +122,8 @@ static void hear_want(struct replica_manager *manager, struct replica *replica, 
 {
 	struct giving_side *giving = &replica->giving;
 
-	manager->counters.refused_owner += !replica_is_mine(manager, replica);
+	manager->counters.refused_owner +=
+		!replica_is_mine(manager, replica) && from != giving->target;
 	if (job == giving->refused_job) {
 		tell_status(manager, replica, from, job, MIGRATION_CANCELLED);
 	} else if (holds_up_recovery(manager, replica, from)) {

@@ -118,7 +118,8 @@ bool swap_step_owner(struct replica_manager *manager, struct replica *replica)
 	if (!successor ||
 	    (!replica->is_parking && !owner_park(manager, replica, PARTITION_ALL_FENCED)))
 		return false;
-	if (successor->is_given_up || sending_find_new(replica))
+	if (successor->is_given_up || manager_has_ended(manager, &successor->peer) ||
+	    sending_find_new(replica))
 		swap_take_back(manager, replica);
 	else
 		manager_command(manager, replica, PARTITION_COPY_DRAIN)->slot =
