@@ -392,6 +392,33 @@ void index_lookup(const struct index *index, const struct key_ref *keys, uint32_
 	compare_keys(index, keys, count, items, FETCHED_SIZE_MAX);
 }
 
+void index_lookup_across(const struct index *const *indexes, const struct key_ref *keys,
+			 uint32_t count, struct item **items)
+{
+	const struct index_buckets *buckets[SHARD_BATCH_MAX];
+	int32_t guesses[SHARD_BATCH_MAX];
+
+	for (uint32_t i = 0; i < count; i++) {
+		const struct index_view *view = rcu_dereference(indexes[i]->view);
+		const bool may_guess = !view->previous && view->current->buckets.first;
+
+		buckets[i] = may_guess ? &view->current->buckets : NULL;
+		if (may_guess)
+			index_buckets_prefetch(buckets[i], keys[i].digest.low);
+	}
+	for (uint32_t i = 0; i < count; i++)
+		guesses[i] = buckets[i] ? index_buckets_guess(buckets[i], keys[i].digest.low) : -1;
+	for (uint32_t i = 0; i < count; i++) {
+		items[i] = index_buckets_guessed(buckets[i], keys[i].digest.low, guesses[i]);
+		NOTE_ITEM_FOUND(items[i]);
+		if (!items[i])
+			items[i] = find(rcu_dereference(indexes[i]->view), keys[i].digest.low);
+		item_prefetch(items[i]);
+	}
+	for (uint32_t i = 0; i < count; i++)
+		compare_keys(indexes[i], &keys[i], 1, &items[i], FETCHED_SIZE_MAX);
+}
+
 /* --- Lookup by the owner --- */
 
 /* Of the only table; NULL while the index grows, or when they are not known. */

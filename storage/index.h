@@ -73,7 +73,11 @@ void index_destroy(struct index *index);
 void index_lookup(const struct index *index, const struct key_ref *keys, uint32_t count,
 		  struct item **items);
 
-/* The same by the owner, who has other work while memory is fetched (owner). Keys go in groups of INDEX_GROUP_KEYS; step n takes
+/* Looks keys[i] up in indexes[i], so that the cache misses of all indexes overlap. */
+void index_lookup_across(const struct index *const *indexes, const struct key_ref *keys,
+			 uint32_t count, struct item **items);
+
+/* index_lookup() by the owner, who has other work while memory is fetched (owner). Keys go in groups of INDEX_GROUP_KEYS; step n takes
  * group n, n - 1, n - 2 and n - 3 each one stage further:
  *
  *      stage 0   fetches the key's bucket

@@ -355,6 +355,16 @@ void shard_lookup(const struct shard *shard, struct shard_batch *batch)
 	index_lookup(shard->index, batch->keys, batch->count, batch->items);
 }
 
+void shard_lookup_across(const struct shard *const *shards, struct shard_batch *batch)
+{
+	const struct index *indexes[SHARD_BATCH_MAX];
+
+	assert(batch->count > 0);
+	for (uint32_t i = 0; i < batch->count; i++)
+		indexes[i] = shards[i]->index;
+	index_lookup_across(indexes, batch->keys, batch->count, batch->items);
+}
+
 static_assert(SHARD_STEP_KEYS == INDEX_GROUP_KEYS, "a group of keys a step");
 
 void shard_lookup_step(const struct shard *shard, struct shard_batch *batch, uint32_t step,

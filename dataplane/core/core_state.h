@@ -187,7 +187,7 @@ struct request_batch {
 	struct request requests[SHARD_BATCH_MAX];
 	uint32_t request_count;
 	uint32_t begun;           /* operations whose lookup has begun: the first so many */
-	uint64_t foreign_workers; /* whose items are read here */
+	bool reads_foreign;       /* Some operation reads another worker's item. */
 	bool has_writes;
 };
 
@@ -304,7 +304,7 @@ struct core {
 	struct rte_mbuf *tx[CORE_TX_MAX];
 	struct packet_view views[PORT_BURST_MAX];
 	struct request_batch batch;
-	struct shard_batch foreign; /* keys of another worker */
+	struct shard_batch foreign; /* keys of other workers */
 	uint8_t scratch[DATAGRAM_SIZE_MAX];
 
 	bool has_backlog; /* received frames wait in 'joiner' */

@@ -171,6 +171,8 @@ struct front_incoming {
 	 */
 	int epoll;
 	uint64_t event;
+	/* If that fails, this count of that thread's connections is lowered atomically. */
+	uint32_t *dealt_count;
 	/* The connection goes ahead of those that wait for their handshake. */
 	bool is_urgent;
 	/* This is the TLS stream after the handshake, or NULL if the handshake has failed. */
@@ -312,7 +314,7 @@ struct front_node {
 	/* This thread does the TLS handshakes. It is NULL if no listener has TLS. */
 	struct front_handshakes *handshakes;
 	uint32_t front_count;
-	/* This chooses the front for the next connection. Only the accepting thread uses it. */
+	/* Among equals, this front gets the next connection. Only the accepting thread uses it. */
 	uint32_t next;
 	/* So many connections are open. All fronts change it atomically. */
 	_Alignas(64) uint32_t connection_count;

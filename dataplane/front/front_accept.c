@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Accepts or refuses new clients, and gives their connections to the fronts in turn. The node never
+/* Accepts or refuses new clients, and gives each to the front that has the fewest. The node never
  * serves more connections than its limit.
  *
  * The first front accepts. The control thread adds the listeners.
@@ -35,7 +35,7 @@ static void refuse(struct front *front, const struct front_dialect *dialect, int
 /* Hands the socket to the TLS thread, which passes it to the front 'to' after the handshake.
  * Returns false if there is no memory.
  */
-static bool begin_handshake(const struct front *to, const struct front_dialect *dialect, int fd)
+static bool begin_handshake(struct front *to, const struct front_dialect *dialect, int fd)
 {
 	struct front_incoming *incoming = calloc(1, sizeof(*incoming));
 	const int on = 1;
@@ -48,6 +48,7 @@ static bool begin_handshake(const struct front *to, const struct front_dialect *
 	incoming->dialect = dialect->variant;
 	incoming->client = front_client_at(fd);
 	incoming->epoll = to->epoll;
+	incoming->dealt_count = &to->dealt_count;
 	incoming->event = (uintptr_t)incoming | EVENT_TLS_INCOMING;
 	if (front_handshakes_begin(to->node->handshakes, incoming))
 		return true;
@@ -70,7 +71,7 @@ void front_accept_incoming(struct front *front, struct front_incoming *incoming)
 				    incoming->client, incoming->failure);
 	}
 	front_incoming_destroy(incoming);
-	__atomic_sub_fetch(&front->node->connection_count, 1, __ATOMIC_RELAXED);
+	front_uncount_connection(front);
 }
 
 /* Returns the error text for too many connections, or NULL for a TLS client, which would not
@@ -81,22 +82,42 @@ static const char *too_many(const struct front_dialect *dialect, bool is_tls)
 	return is_tls ? NULL : dialect->too_many;
 }
 
-/* Gives a new connection to the next front in turn, or refuses it if the node has too many. */
+/* Returns the front with the fewest connections. Equal ones take turns. */
+static struct front *choose_front(struct front_node *node)
+{
+	uint32_t chosen = 0, fewest = UINT32_MAX;
+
+	for (uint32_t i = 0; i < node->front_count; i++) {
+		const uint32_t at = (node->next + i) % node->front_count;
+		const uint32_t count =
+			__atomic_load_n(&node->fronts[at]->dealt_count, __ATOMIC_RELAXED);
+
+		if (count < fewest) {
+			fewest = count;
+			chosen = at;
+		}
+	}
+	node->next = chosen + 1;
+	return node->fronts[chosen];
+}
+
+/* Gives a new connection to a front, or refuses it if the node has too many. */
 static void deal(struct front *front, const struct front_dialect *dialect, int fd, bool is_tls)
 {
 	struct front_node *node = front->node;
-	struct front *to = node->fronts[node->next++ % node->front_count];
+	struct front *to = choose_front(node);
 
+	__atomic_add_fetch(&to->dealt_count, 1, __ATOMIC_RELAXED);
 	if (__atomic_add_fetch(&node->connection_count, 1, __ATOMIC_RELAXED) >
 	    node->limits.connections_max) {
-		__atomic_sub_fetch(&node->connection_count, 1, __ATOMIC_RELAXED);
+		front_uncount_connection(to);
 		refuse(front, dialect, fd, FRONT_REFUSAL_TOO_MANY, too_many(dialect, is_tls));
 	} else if (to == front && !is_tls) {
 		front_connection_open(front, dialect, fd, NULL, EPOLL_CTL_ADD);
 	} else if (is_tls ? !begin_handshake(to, dialect, fd)
 			  : !watch(to->epoll, EPOLL_CTL_ADD, fd, EVENTS_OF_CONNECTION,
 				   tag_with(fd, EVENT_INCOMING, dialect->variant))) {
-		__atomic_sub_fetch(&node->connection_count, 1, __ATOMIC_RELAXED);
+		front_uncount_connection(to);
 		refuse(front, dialect, fd, FRONT_REFUSAL_TOO_MANY, NULL);
 	}
 }

@@ -342,6 +342,8 @@ struct front_slot {
 	uint8_t use;
 	/* The slot waits for an older one in its key queue. */
 	bool is_waiting;
+	/* This read has found an older slot of its key in its key queue. */
+	bool repeats_key;
 	/* One request cannot finish the slot, usually because its value travels in parts. */
 	bool is_large;
 	/* No later command begins until this reply is sent. */
@@ -590,6 +592,8 @@ struct front_session {
 	 * connection must run in order, and otherwise all ones.
 	 */
 	uint32_t key_queue_mask;
+	/* If there is only one key queue, this filter has a bit set for each key that it reads. */
+	uint32_t read_keys[16];
 	/* 'user' was looked up in the set of users that has this serial number. 0 forces a new
 	 * lookup.
 	 */

@@ -109,6 +109,7 @@ static void give_back(struct front_handshakes *handshakes, struct front_incoming
 	epoll_ctl(handshakes->epoll, EPOLL_CTL_DEL, incoming->fd, NULL);
 	if (add_to(incoming->epoll, incoming->fd, incoming->event))
 		return;
+	__atomic_sub_fetch(incoming->dealt_count, 1, __ATOMIC_RELAXED);
 	front_incoming_destroy(incoming);
 	__atomic_sub_fetch(handshakes->connection_count, 1, __ATOMIC_RELAXED);
 }

@@ -44,6 +44,38 @@ static inline bool may_go(const struct front_slot *older, uint8_t use, uint32_t 
 	       !is_following(older);
 }
 
+/* Returns the youngest slot of the same key, from 'older' back, or NULL. */
+static const struct front_slot *find_same_key(const struct front_slot *older, uint32_t hash)
+{
+	while (older && older->hash != hash)
+		older = older->older;
+	return older;
+}
+
+/* The same for a new read. In a queue of many keys, the session's filter spares most searches. */
+static const struct front_slot *note_read(struct front_session *session,
+					  const struct front_slot *older, uint32_t hash)
+{
+	const uint32_t bit = core_hash_bucket(hash, 8 * sizeof(session->read_keys));
+
+	if (session->key_queue_mask != 0)
+		return older;
+	if (!older)
+		memset(session->read_keys, 0, sizeof(session->read_keys));
+	if (session->read_keys[bit / 32] >> bit % 32 & 1)
+		return find_same_key(older, hash);
+	session->read_keys[bit / 32] |= 1u << bit % 32;
+	return NULL;
+}
+
+/* Whether this read may still be repeated at its key's worker. It would then see a newer value than
+ * a later read of its key, so that one must follow it in its datagram, or wait. Accepts NULL.
+ */
+static inline bool may_be_passed(const struct front_slot *read)
+{
+	return read && (read->request.marks & PROXY_MARK_ANY_WORKER);
+}
+
 /* Adds the slot's request to the unsent datagram that has all older requests of its key queue.
  * Returns false if that is not possible. 'op' is NULL if proxy_keep() has copied it.
  */
@@ -112,12 +144,17 @@ enum front_asked front_slot_ask(struct front_session *session, const struct wire
 	uint32_t hash = core_key_hash(host->core->shared, op->key, op->key_size);
 	struct front_slot **link = find_key_queue(session, hash);
 	const struct front_slot *older = *link;
+	const bool is_copied_read = use == FRONT_USE_READ && host->core->route->keeps_copies;
+	const struct front_slot *same_key = is_copied_read ? note_read(session, older, hash) : NULL;
 
 	if (older && (permits & FRONT_SAME_COMMAND) && use == FRONT_USE_WRITE &&
 	    session->key_queue_mask == 0)
 		use = FRONT_USE_WRITE_MORE;
-	if (!older || may_go(older, use, hash)) {
-		if (unlikely(!proxy_ask(host->proxy, hash, &slot->request, op)))
+	if (!older || (may_go(older, use, hash) && !may_be_passed(same_key))) {
+		/* If an older read is on its way to the key's worker, this one takes the same way. */
+		if (unlikely(is_copied_read && !same_key
+				     ? !proxy_ask_any_worker(host->proxy, hash, &slot->request, op)
+				     : !proxy_ask(host->proxy, hash, &slot->request, op)))
 			return take_back(session, FRONT_NOT_NOW);
 		session->open_count++;
 	} else if (follow(older, slot, hash, op)) {
@@ -132,6 +169,7 @@ enum front_asked front_slot_ask(struct front_session *session, const struct wire
 			return take_back(session, FRONT_NOT_NOW);
 		begin_waiting(session, slot);
 	}
+	slot->repeats_key = same_key != NULL;
 	join_key_queue(link, slot, hash, use);
 	return FRONT_ASKED;
 }
@@ -165,7 +203,8 @@ static __rte_noinline void let_go(struct front_session *session, struct front_sl
 			session->dialect->begin(slot);
 			continue;
 		}
-		if (goes)
+		if (goes &&
+		    !(slot->repeats_key && may_be_passed(find_same_key(slot->older, slot->hash))))
 			proxy_ask_kept(session->host->proxy, &slot->request);
 		else if (!follow(slot->older, slot, slot->hash, NULL))
 			return;

@@ -155,6 +155,8 @@ struct front {
 	uint32_t listener_count;
 	int listeners[LISTENERS_MAX];
 	uint32_t connection_count;
+	/* So many connections are open here, or on their way here. Access is atomic. */
+	uint32_t dealt_count;
 	/* A client sends commands without reading replies, and no memory is free to buffer them. */
 	bool has_unread_pipelines;
 	/* A connection in 'to_serve' can make progress, so the thread must not sleep. */
@@ -311,5 +313,12 @@ void front_accept_incoming(struct front *front, struct front_incoming *incoming)
 
 /* Shuts the listeners down, so that new clients try another node. */
 void front_accept_stop(struct front *front);
+
+/* Notes that a connection which was dealt to 'front' has ended. */
+static inline void front_uncount_connection(struct front *front)
+{
+	__atomic_sub_fetch(&front->dealt_count, 1, __ATOMIC_RELAXED);
+	__atomic_sub_fetch(&front->node->connection_count, 1, __ATOMIC_RELAXED);
+}
 
 #endif

@@ -105,6 +105,8 @@ enum proxy_mark {
 	 * reads the value, whose version is in 'number'.
 	 */
 	PROXY_MARK_READS_TOUCHED = 0x04,
+	/* The read first went to any worker of its node, so a later read of its key could pass it. */
+	PROXY_MARK_ANY_WORKER = 0x08,
 };
 
 /* An operation and its answer, in the caller's memory. */
@@ -206,6 +208,12 @@ void proxy_ask_kept(struct proxy *proxy, struct proxy_request *request);
  */
 bool proxy_ask(struct proxy *proxy, uint32_t hash, struct proxy_request *request,
 	       const struct wire_request_op *op);
+
+/* The same, but simple reads for all workers of a node share a datagram also with replicas. A read
+ * that gets PROXY_MARK_ANY_WORKER is repeated at its own worker if another one cannot answer it.
+ */
+bool proxy_ask_any_worker(struct proxy *proxy, uint32_t hash, struct proxy_request *request,
+			  const struct wire_request_op *op);
 
 /* Makes a request by copying the operation into a datagram of its own. A 'token' other than 0
  * replaces the proxy's as the sender's identity, by which an owner finds an upload. Returns false

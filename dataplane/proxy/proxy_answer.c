@@ -99,6 +99,15 @@ static void take_refusal(struct proxy *proxy, struct proxy_request *request, uin
 		proxy_ask_again(proxy, request, delay_ms);
 }
 
+/* Whether a read went to any worker of its node, and so has not been to its own one yet. */
+static bool has_missed_worker(struct proxy *proxy, const struct proxy_request *request)
+{
+	const struct wire_request_op op = proxy_operation_of(request);
+
+	return (request->marks & PROXY_MARK_ANY_WORKER) &&
+	       proxy_destination(proxy, &op) != request->datagram->destination;
+}
+
 static uint32_t retry_wait_ms(struct proxy_request *request)
 {
 	if (request->datagram->window && request->refusal_count < REFUSALS_MAX)
@@ -192,6 +201,11 @@ static void read_touched(struct proxy *proxy, struct proxy_request *request)
 	ask_alone(proxy, request);
 }
 
+static bool has_newer_map(const struct proxy *proxy, const struct proxy_request *request)
+{
+	return request->datagram->map_version != route_of(proxy)->map_version;
+}
+
 static void take_reply(struct proxy *proxy, struct proxy_request *request)
 {
 	const struct wire_reply_op *reply = &request->reply;
@@ -230,9 +244,9 @@ static void take_reply(struct proxy *proxy, struct proxy_request *request)
 		if (has_owner(proxy, request))
 			proxy_extend_deadline(proxy, request);
 		take_refusal(proxy, request,
-			     request->datagram->map_version == route_of(proxy)->map_version
-				     ? REFUSED_WAIT_MS
-				     : 0);
+			     has_missed_worker(proxy, request) || has_newer_map(proxy, request)
+				     ? 0
+				     : REFUSED_WAIT_MS);
 		break;
 	case WIRE_UNAVAILABLE:
 		if ((is_control(proxy) && !route_of(proxy)->keeps_copies) ||

@@ -20,8 +20,8 @@
 /* ---- whom to ask ---- */
 
 /* Returns the enum destination of a read in a partition of this node's 'worker'. Without replicas
- * this thread reads by itself. With them only 'worker' may, because it knows whether the read must
- * wait for an unconfirmed write.
+ * this thread reads by itself. With them only 'worker' is sure to answer, because the read may
+ * have to wait for an unconfirmed write.
  */
 static uint32_t destination_of_read(const struct proxy *proxy, uint32_t worker)
 {
@@ -49,6 +49,21 @@ static inline uint32_t destination_of(const struct proxy *proxy, uint32_t partit
 					    : 0);
 	return TO_NODE_WORKER | node << 12 | partition % route->nodes[node].worker_count << 6 |
 	       worker;
+}
+
+/* Returns the destination that a simple read shares with those for the other workers of its node.
+ * 'exact' is the operation's destination_of(), and is returned if there is no such sharing.
+ */
+static inline uint32_t widen(const struct proxy *proxy, uint32_t exact, uint8_t opcode)
+{
+	const struct route_table *route = route_of(proxy);
+	const uint32_t node = exact & 0xfff;
+
+	if (!route->keeps_copies || !wire_opcode_is_simple_read(opcode))
+		return exact;
+	if (exact >> 24 == TO_NODE >> 24 && route->nodes[node].worker_count > 1)
+		return TO_NODE | WORKER_COUNT_MAX << 12 | node;
+	return exact >> 24 == TO_READ_AT_OWNER >> 24 ? TO_SELF : exact;
 }
 
 /* ---- filling datagrams ---- */
@@ -289,7 +304,11 @@ __attribute__((flatten)) bool proxy_ask_in(struct proxy *proxy, struct proxy_dat
 					   uint32_t partition, struct proxy_request *request,
 					   const struct wire_request_op *op)
 {
-	if (datagram->destination != destination_of(proxy, partition, true) ||
+	const bool is_shared =
+		route_of(proxy)->keeps_copies && wire_opcode_is_simple_read(op->opcode);
+
+	if (datagram->destination !=
+		    widen(proxy, destination_of(proxy, partition, !is_shared), op->opcode) ||
 	    !has_room(proxy, datagram, op) || is_silent(proxy, partition))
 		return false;
 	ask_with_others(proxy, datagram, partition, request, op);
@@ -308,21 +327,38 @@ ask_in_vain(struct proxy *proxy, struct proxy_request *request, const struct wir
 	return true;
 }
 
-__attribute__((flatten)) bool proxy_ask(struct proxy *proxy, uint32_t hash,
-					struct proxy_request *request,
-					const struct wire_request_op *op)
+static inline bool ask(struct proxy *proxy, uint32_t hash, struct proxy_request *request,
+		       const struct wire_request_op *op, bool takes_any_worker)
 {
-	uint32_t partition = hash & (proxy->world.shared->partition_count - 1);
-	bool is_write = wire_opcode_rule(op->opcode)->is_write;
+	const uint32_t partition = hash & (proxy->world.shared->partition_count - 1);
+	const uint32_t exact =
+		destination_of(proxy, partition, wire_opcode_rule(op->opcode)->is_write);
+	const uint32_t destination = takes_any_worker ? widen(proxy, exact, op->opcode) : exact;
 	struct proxy_datagram *datagram;
 
 	if (is_silent(proxy, partition))
 		return ask_in_vain(proxy, request, op);
-	datagram = proxy_datagram_for(proxy, destination_of(proxy, partition, is_write), op);
+	datagram = proxy_datagram_for(proxy, destination, op);
 	if (unlikely(!datagram))
 		return false;
 	ask_with_others(proxy, datagram, partition, request, op);
+	if (destination != exact)
+		request->marks |= PROXY_MARK_ANY_WORKER;
 	return true;
+}
+
+__attribute__((flatten)) bool proxy_ask(struct proxy *proxy, uint32_t hash,
+					struct proxy_request *request,
+					const struct wire_request_op *op)
+{
+	return ask(proxy, hash, request, op, false);
+}
+
+__attribute__((flatten)) bool proxy_ask_any_worker(struct proxy *proxy, uint32_t hash,
+						   struct proxy_request *request,
+						   const struct wire_request_op *op)
+{
+	return ask(proxy, hash, request, op, true);
 }
 
 struct proxy_datagram *proxy_open_alone(struct proxy *proxy, uint64_t token,

@@ -25,7 +25,7 @@ struct proxy_datagram *proxy_datagram_for(struct proxy *proxy, uint32_t destinat
 					  const struct wire_request_op *op);
 
 /* Makes a request for 'op' in 'datagram'. Returns false if the datagram has no room or does not go
- * to the partition's writer, or if the partition is known not to answer.
+ * where the operation's first attempt would, or if the partition is known not to answer.
  */
 bool proxy_ask_in(struct proxy *proxy, struct proxy_datagram *datagram, uint32_t partition,
 		  struct proxy_request *request, const struct wire_request_op *op);

@@ -46,7 +46,7 @@ enum destination {
 	 */
 	TO_READ_AT_OWNER = 6 << 24,
 	/* The datagram has reads for another node. The low bits name that node, and with replicas
-	 * also its worker.
+	 * also its worker, or WORKER_COUNT_MAX for any.
 	 */
 	TO_NODE = 2 << 24,
 	/* The datagram has writes for another node. The low bits name that node, its worker, and

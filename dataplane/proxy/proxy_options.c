@@ -28,12 +28,14 @@ void proxy_allow_followers(struct proxy *proxy, void (*put_back)(struct proxy_re
  * gets the writes of one partition in order, so after a failover the first ones of a datagram are
  * applied and the others are not. That does not hold across partitions, and a read that is repeated
  * then would see later writes. Without copies, reads stay out of datagrams that may be repeated,
- * because an owner remembers only so many bytes of replies.
+ * because an owner remembers only so many bytes of replies. Reads of one key keep their order.
  */
 static bool keeps_order(const struct proxy *proxy, struct proxy_lead lead, bool is_write)
 {
 	const bool are_writes = is_write && lead.request->is_write;
 
+	if (lead.request->marks & PROXY_MARK_ANY_WORKER)
+		return !is_write && lead.hash == lead.follower_hash;
 	if (route_of(proxy)->keeps_copies)
 		return are_writes &&
 		       partition_of(proxy, lead.hash) == partition_of(proxy, lead.follower_hash);
@@ -56,6 +58,7 @@ bool proxy_follow(struct proxy *proxy, struct proxy_lead lead, struct proxy_requ
 	    !proxy_ask_in(proxy, datagram, partition_of(proxy, lead.follower_hash), request, op))
 		return false;
 	request->marks |= PROXY_MARK_FOLLOWS;
+	request->marks |= lead.request->marks & PROXY_MARK_ANY_WORKER;
 	datagram->options |= 1u << (datagram->count - 1);
 	if (kept)
 		proxy_release(proxy, kept);

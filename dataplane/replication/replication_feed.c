@@ -142,12 +142,19 @@ static uint8_t cause_mark(const struct replication_feed *feed)
 	return partition_is_tidying(feed->partition) ? WIRE_COPY_UNASKED : 0;
 }
 
+static void note_removal(const struct replication_feed *feed, uint64_t version)
+{
+	feed_changes_note(feed->changes, feed->name.partition);
+	__atomic_store_n(&feed->changes->removed[feed->name.partition], version, __ATOMIC_RELAXED);
+	__atomic_thread_fence(__ATOMIC_RELEASE);
+}
+
 static void put_removal(struct replication_feed *feed, const struct item *item, uint64_t version)
 {
 	struct record record = record_of_removal(item, version);
 
 	record.marks = cause_mark(feed);
-	feed->removed = version;
+	note_removal(feed, version);
 	put_record(feed, WIRE_COPY_REMOVE, &record);
 }
 
@@ -163,8 +170,8 @@ static void put_flush(struct replication_feed *feed, const struct record *flush)
 	};
 
 	/* Keep the highest version, because a full sync begins by sending old flushes. */
-	if (flush->version > feed->removed)
-		feed->removed = flush->version;
+	if (flush->version > feed->changes->removed[feed->name.partition])
+		note_removal(feed, flush->version);
 	put(feed, &record);
 }
 
@@ -291,7 +298,7 @@ static void ship(struct partition_export *export, const struct record *record)
 		feed->flushed_turn = *feed->turn;
 		put_flush(feed, record);
 	} else if (record->is_tombstone) {
-		feed->removed = record->version;
+		note_removal(feed, record->version);
 		put_record(feed, WIRE_COPY_REMOVE, record);
 	} else if (feed->missed == 0 && has_backlog(feed, 1, true)) {
 		feed->missed = record->version;
@@ -340,7 +347,7 @@ void replication_feed_end_sync(struct replication_feed *feed)
 
 void replication_feed_open(struct replication_feed *feed, struct partition *partition,
 			   struct replication_stream *stream, struct copy_name name,
-			   const uint64_t *turn)
+			   const uint64_t *turn, struct feed_changes *changes)
 {
 	*feed = (struct replication_feed){
 		.listener = { on_put, on_removed, on_flushed, on_parts_removed, on_used,
@@ -349,8 +356,9 @@ void replication_feed_open(struct replication_feed *feed, struct partition *part
 		.stream = stream,
 		.turn = turn,
 		.name = name,
-		.removed = partition_version(partition),
+		.changes = changes,
 	};
+	note_removal(feed, partition_version(partition));
 	feed->next = feed_of(partition_listen(partition, &feed->listener));
 }
 

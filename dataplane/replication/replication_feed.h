@@ -15,6 +15,21 @@
  */
 #define REPLICATION_FEED_YIELDING_SCANS 4u
 
+/* All feeds of a worker record here what a read must know about the recent writes. */
+struct feed_changes {
+	/* These partitions may have writes that other workers cannot tell yet, a bit each. */
+	uint64_t unpublished[PARTITION_COUNT_MAX / 64];
+	/* No removal or flush in a partition has a later version than this. It is stored before the
+	 * key leaves the index, so any thread may read it after a lookup that found nothing.
+	 */
+	uint64_t removed[PARTITION_COUNT_MAX];
+};
+
+static inline void feed_changes_note(struct feed_changes *changes, uint32_t partition)
+{
+	changes->unpublished[partition / 64] |= UINT64_C(1) << partition % 64;
+}
+
 /* During the full sync a feed carries what the scan will not find (partition_export.h): whole items
  * and removals, which the copy merges with the batches. After it, it carries every write in order
  * (partition_listener.h).
@@ -37,8 +52,7 @@ struct replication_feed {
 	/* This points to the number of the worker's present turn. */
 	const uint64_t *turn;
 	struct copy_name name;
-	/* No removal or flush in the partition has a later version than this. */
-	uint64_t removed;
+	struct feed_changes *changes;
 	/* Replies wait for this copy, and writes wait for room in its stream. */
 	bool is_needed;
 	/* The feed leaves nothing out, and writes are answered RETRY while it is backed up. */
@@ -65,7 +79,7 @@ struct replication_feed {
  */
 void replication_feed_open(struct replication_feed *feed, struct partition *partition,
 			   struct replication_stream *stream, struct copy_name name,
-			   const uint64_t *turn);
+			   const uint64_t *turn, struct feed_changes *changes);
 /* Stops sending the partition's writes. Accepts a closed feed. */
 void replication_feed_close(struct replication_feed *feed);
 

@@ -98,6 +98,7 @@ static __rte_always_inline void tell_backups(const struct core *core, uint32_t i
 			await_write(replication, out, version);
 		}
 	}
+	feed_changes_note(&replication->changes, core->batch.ops[i].partition);
 	replication->noted_ops |= (uint64_t)is_noted << i;
 }
 

@@ -250,7 +250,8 @@ bool replication_send_open(struct core *core, struct partition *partition,
 	replication->has_new[command->partition / 64] |= UINT64_C(1) << command->partition % 64;
 	replication->open_count++;
 	stream_slot->copies++;
-	replication_feed_open(&out->feed, partition, stream_slot->stream, name, &replication->turn);
+	replication_feed_open(&out->feed, partition, stream_slot->stream, name, &replication->turn,
+			      &replication->changes);
 	if (is_resumed) {
 		replication_send_need(core, out);
 	} else {
@@ -414,8 +415,10 @@ void replication_send_renew(struct core *core, uint32_t partition)
 		renew_mark(replication, out);
 		if (!replication_send_is_leased(core, out))
 			told = 0;
-		else if (!replication->settings.answers_at_once)
-			told = RTE_MIN(told, out->status.version_acked);
+		else if (replication->settings.answers_at_once)
+			told = RTE_MIN(told, UINT64_MAX - 1);
+		else /* No item has version 1, which stands for a partition without any write. */
+			told = RTE_MIN(told, out->status.version_acked ?: 1);
 	}
 	__atomic_store_n(&replication->told[partition], told, __ATOMIC_RELEASE);
 }
@@ -543,6 +546,23 @@ static void renew_writable(struct replication *replication)
 	__atomic_store_n(&replication->leased_until_ms, until_ms, __ATOMIC_RELEASE);
 }
 
+/* Renews 'told' of the recently changed partitions, so that other workers can answer their reads. */
+static void publish_changes(struct core *core)
+{
+	uint64_t *unpublished = core->replication->changes.unpublished;
+
+	for (uint32_t word = 0; word * 64 < core->shared->partition_count; word++) {
+		for (uint64_t bits = unpublished[word]; bits != 0; bits &= bits - 1) {
+			const uint32_t p = word * 64 + (uint32_t)__builtin_ctzll(bits);
+
+			replication_send_renew(core, p);
+			if (core->replication->told[p] >=
+			    partition_version(shard_partition(core->shard, p)))
+				unpublished[word] &= ~(bits & -bits);
+		}
+	}
+}
+
 void replication_send_acknowledge(struct core *core, struct rte_mbuf *mbuf,
 				  const struct packet_view *view)
 {
@@ -570,6 +590,9 @@ void replication_send_acknowledge(struct core *core, struct rte_mbuf *mbuf,
 				 __ATOMIC_RELAXED);
 		stream_slot->flags = copied.flags;
 		renew_writable(core->replication);
+		if (core->now_ms <
+		    __atomic_load_n(&core->replication->publishes_until_ms, __ATOMIC_RELAXED))
+			publish_changes(core);
 		if ((copied.flags & WIRE_COPIED_CROWDED) && core->has_backups)
 			shard_ask_to_evict(core->shard);
 	}

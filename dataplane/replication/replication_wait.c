@@ -44,6 +44,8 @@
 /* Replies to parts of large values are held if a stream has more than so many bytes unacknowledged.
  */
 #define PACED_SIZE (128u << 10)
+/* A worker publishes its acknowledged versions at once for so long after another has needed one. */
+#define PUBLISHING_MS 1000u
 
 /* ---- room ---- */
 
@@ -308,7 +310,8 @@ static uint64_t version_told(const struct copy_out *out, const uint8_t *answer, 
 			     const struct item *found)
 {
 	if (answer[WIRE_AT_REPLY_STATUS] == WIRE_NOT_FOUND)
-		return RTE_MAX(out->feed.removed, found ? found->version : 0);
+		return RTE_MAX(out->feed.changes->removed[out->feed.name.partition],
+			       found ? found->version : 0);
 	return version ? version : partition_version(out->feed.partition);
 }
 
@@ -334,7 +337,7 @@ enum wait {
 	WAIT_FOR_FRESH_ACK,
 };
 
-/* Decides what an answer awaits from one replica, for requests and for direct reads. */
+/* Decides what an answer awaits from one replica. */
 static enum wait find_wait(const struct core *core, const struct copy_out *out,
 			   const uint8_t *answer, uint64_t version, const struct item *found)
 {
@@ -409,37 +412,35 @@ void replication_wait_note(struct core *core, const struct request *request, uin
 	core->replication->noted_ops = 0;
 }
 
-/* Returns whether the partition's worker has published that replies about 'version' need not wait.
- * Any core may call it, after reading the item, so that it covers every replica of that write.
+/* Returns whether the partition's worker has published that a reply about 'item', or a miss, need
+ * not wait. Any core may call it, after the lookup, so that it covers every replica of that write.
  */
-static bool is_published(const struct core *core, const struct replication *replication,
-			 uint32_t partition, uint64_t version)
+static inline bool is_published(const struct core *core, const struct replication *replication,
+				uint32_t partition, const struct item *item)
 {
-	return version - 1 < __atomic_load_n(&replication->told[partition], __ATOMIC_ACQUIRE) &&
-	       core->now_ms < __atomic_load_n(&replication->writable_until_ms, __ATOMIC_RELAXED);
+	const uint64_t *removed = &replication->changes.removed[partition];
+	const uint64_t version = item ? item->version : __atomic_load_n(removed, __ATOMIC_ACQUIRE);
+	const uint64_t told = __atomic_load_n(&replication->told[partition], __ATOMIC_ACQUIRE);
+
+	return told != 0 && version <= told &&
+	       (core->now_ms < __atomic_load_n(&replication->leased_until_ms, __ATOMIC_RELAXED) ||
+		told == UINT64_MAX);
 }
 
 bool replication_wait_may_answer(struct core *core, const struct core *owner, uint32_t partition,
 				 const struct item *item)
 {
-	const uint64_t version = item ? item->version : 0;
-	uint8_t answer[WIRE_REPLY_OP_SIZE];
-	const struct copy_outs *outs;
-
 	__atomic_thread_fence(__ATOMIC_ACQUIRE);
 	if (!__atomic_load_n(&owner->has_backups, __ATOMIC_ACQUIRE) ||
-	    is_published(core, owner->replication, partition, version))
+	    is_published(core, owner->replication, partition, item))
 		return true;
-	if (owner != core)
+	if (owner != core) {
+		__atomic_store_n(&owner->replication->publishes_until_ms,
+				 core->now_ms + PUBLISHING_MS, __ATOMIC_RELAXED);
 		return false;
-	replication_send_renew(core, partition);
-	wire_reply_op_write(answer, WIRE_GET, item ? WIRE_OK : WIRE_NOT_FOUND, version, 0);
-	outs = &core->replication->out[partition];
-	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
-		if (find_wait(core, out, answer, version, item) != WAIT_NOT)
-			return false;
 	}
-	return true;
+	replication_send_renew(core, partition);
+	return is_published(core, core->replication, partition, item);
 }
 
 /* ---- holding ---- */

@@ -210,7 +210,7 @@ bool resp_round_ask(struct resp_update *update, struct proxy_request *request,
 	return update->reservation.options != 0
 		       ? proxy_reservation_ask(update->host->proxy, &update->reservation, request,
 					       &op)
-		       : proxy_ask(update->host->proxy, update->hash, request, &op);
+		       : proxy_ask_any_worker(update->host->proxy, update->hash, request, &op);
 }
 
 static struct front_value_user user_of(const struct resp_update *update)

@@ -20,6 +20,8 @@ struct wire_hello {
 /* This bit of 'features' says that the port of the answering worker holds a megabyte of requests. */
 #define WIRE_HELLO_HAS_ROOM 0x80000000u
 #define WIRE_HELLO_ROOM_SIZE (1u << 20)
+/* This bit says that each worker of the node tries the simple reads of all the node's keys. */
+#define WIRE_HELLO_SHARES_READS 0x40000000u
 
 struct wire_hello_reply {
 	uint64_t client_nonce; /* the HELLO's */

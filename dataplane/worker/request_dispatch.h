@@ -17,7 +17,8 @@
  *      else                                                executed in this core's batch
  *
  * An operation is executed whatever becomes of the others in its datagram. A key of another worker is read here, and not
- * written: NOT_OWNER. So are keys of other nodes when a datagram has keys of several.
+ * written: NOT_OWNER. So are keys of other nodes when a datagram has keys of several, and with copies the reads that
+ * worker_read_rule.h leaves to their worker.
  *
  * Thread safety: the core's own.
  */

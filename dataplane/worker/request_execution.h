@@ -41,11 +41,11 @@ struct execution {
 static inline bool is_live(const struct execution *e, const struct item *item)
 {
 	const struct core *core = e->core;
-	uint8_t worker = core->batch.ops[e->i].worker;
-	const struct shard *shard =
-		likely(worker == core->index) ? core->shard : core->shared->cores[worker]->shard;
 
-	return read_rule_is_live(core, shard, core->batch.keys.keys[e->i].partition, item);
+	/* Another worker's item was judged at its lookup. The replicas may lack a later flush. */
+	if (unlikely(core->batch.ops[e->i].worker != core->index))
+		return !item_is_expired(item, core_item_ms(core));
+	return read_rule_is_live(core, core->shard, core->batch.keys.keys[e->i].partition, item);
 }
 
 /* Returns the item of the operation's key, or NULL if it is absent, expired or flushed. */

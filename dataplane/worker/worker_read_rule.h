@@ -6,12 +6,20 @@
  *   2. An item that has expired or was flushed counts as absent: read_rule_is_live().
  *   3. No failover could undo the answer: replication_wait.h.
  *
+ * Any core answers a read that passes read_rule_may_tell(). It leaves every other read to the key's
+ * worker, which alone can hold a reply until the replicas have acknowledged.
+ *
  * The core's clock must have been read after the request has arrived.
  */
 #ifndef DATAPLANE_WORKER_WORKER_READ_RULE_H
 #define DATAPLANE_WORKER_WORKER_READ_RULE_H
 
 #include "dataplane/core/core_state.h"
+
+static inline const struct core *read_rule_worker(const struct core *core, uint32_t partition)
+{
+	return core->shared->cores[core->shared->worker_of[partition]];
+}
 
 static inline bool read_rule_serves(const struct core *core, uint32_t partition)
 {
@@ -30,5 +38,13 @@ static inline bool read_rule_is_live(const struct core *core, const struct shard
 	       !(unlikely(shard_may_be_flushed(shard, now_ms)) &&
 		 shard_is_flushed(shard, partition, item, now_ms));
 }
+
+/* Looks the keys up in their workers' shards. Returns a bit for each key whose shard may have had
+ * flushed items. That is asked first, because their sweep may end right after the lookup.
+ */
+uint64_t read_rule_look_up(const struct core *core, struct shard_batch *batch);
+
+/* Returns whether 'core' may tell a client at once what it has looked up: 'item', or a miss. */
+bool read_rule_may_tell(struct core *core, uint32_t partition, const struct item *item);
 
 #endif

@@ -125,7 +125,9 @@ static const struct sim_key *key_of(const struct sim_client *client)
 
 static uint32_t worker_of(const struct sim_client *client)
 {
-	return key_of(client)->partition % client->options.worker_counts[client->node];
+	const struct sim_key *key = client->companion ? client->companion : key_of(client);
+
+	return key->partition % client->options.worker_counts[client->node];
 }
 
 static struct unit_client *session_of(struct sim_client *client)
@@ -375,6 +377,10 @@ static void build_request(struct sim_client *client)
 	}
 	unit_request_begin(&client->datagram, session_of(client));
 	unit_request_add(&client->datagram, &op);
+	if (client->companion && !client->in_parts) {
+		op = unit_operation(WIRE_EXISTS, client->companion->name, NULL);
+		unit_request_add(&client->datagram, &op);
+	}
 }
 
 /* Turns to client->node, by a session or for one. */
@@ -404,6 +410,10 @@ static void choose_node(struct sim_client *client)
 		client->node = any_place(client);
 	if (client->gone >> client->node & 1)
 		client->node = client->refuge;
+	client->companion = NULL;
+	if (client->options.shares_reads && !is_write(client) && chance(client, 2) == 0)
+		client->companion =
+			&history_of(client)->keys[chance(client, history_of(client)->key_count)];
 }
 
 /* Nothing of the operation is under way: it goes to a node, after a pause. */
@@ -428,6 +438,7 @@ static uint32_t choose_ttl(struct sim_client *client)
 static void note_begin(struct sim_client *client)
 {
 	client->begun_us = client->now_us;
+	client->companion = NULL;
 	client->query.token = 0;
 	client->give_up_us = client->now_us + SIM_OPERATION_MS * 1000;
 	client->is_sent = false;

@@ -71,6 +71,7 @@ struct sim_client_options {
 	bool is_flushing;  /* flushes a partition now and then */
 	bool may_query;    /* asks other nodes about writes without an answer */
 	bool sends_late;   /* the first datagram of a queried write arrives seconds later */
+	bool shares_reads; /* Half of its reads go to the worker of another key. */
 	bool is_watching;  /* writes nothing, and reads the keys that others are writing */
 	/* Where each node is, when that may change, else NULL: node n is at place n. Looked at only to see whether the client is lost. */
 	const uint32_t *places;
@@ -112,6 +113,8 @@ struct sim_client {
 
 	enum sim_client_operation operation;
 	uint32_t key;
+	/* A read goes to the worker of this key, and asks for both. It may be NULL. */
+	const struct sim_key *companion;
 	uint32_t number; /* of the write, or the flush */
 	uint32_t ttl_ms; /* of it; 0 = for ever */
 	struct sim_read read;

@@ -19,6 +19,7 @@ struct stage {
 	struct front_handshakes *handshakes;
 	int epoll;
 	uint32_t connection_count;
+	uint32_t dealt_count;
 };
 
 static void begin(struct stage *stage, struct front_handshake_limits limits)
@@ -45,6 +46,7 @@ static SSL *connect_client(struct stage *stage)
 
 	CU_ASSERT_FATAL(arrival && socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds) == 0);
 	__atomic_add_fetch(&stage->connection_count, 1, __ATOMIC_RELAXED);
+	arrival->dealt_count = &stage->dealt_count;
 	arrival->fd = fds[0];
 	arrival->epoll = stage->epoll;
 	arrival->event = (uintptr_t)arrival;

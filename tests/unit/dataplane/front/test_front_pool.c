@@ -507,6 +507,34 @@ static void a_client_that_is_sent_away_gets_its_whole_reply(void)
 	close_front();
 }
 
+/* One front keeps its connections, and those of the other end at once. */
+static void a_connection_goes_to_the_front_with_the_fewest(void)
+{
+	static struct front other;
+	const int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
+	struct sockaddr_storage name = { .ss_family = AF_UNIX };
+	socklen_t size = sizeof(name);
+
+	CU_ASSERT_FATAL(bind(listener, (void *)&name, sizeof(name.ss_family)) == 0 &&
+			listen(listener, 1) == 0 &&
+			getsockname(listener, (void *)&name, &size) == 0);
+	open_front(1);
+	other.epoll = epoll_create1(0);
+	story->node.fronts[0] = &other;
+	story->node.limits.connections_max = CLIENTS_MAX;
+	for (uint32_t i = 0; i < 6; i++) {
+		clients[client_count++] = socket(AF_UNIX, SOCK_STREAM, 0);
+		CU_ASSERT_FATAL(connect(clients[i], (void *)&name, size) == 0);
+		front_accept_some(front, &memcached_dialect, listener, false);
+		if (front->open.oldest)
+			front_connection_lose(front, front->open.oldest);
+	}
+	CU_ASSERT(other.dealt_count == 1 && front->dealt_count == 0);
+	close(other.epoll);
+	close(listener);
+	close_front();
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -534,6 +562,7 @@ int main(void)
 		UNIT_TEST(a_record_of_short_runs_passes_new_and_busy_sessions),
 		UNIT_TEST(a_client_that_gives_up_loses_its_read),
 		UNIT_TEST(a_client_that_is_sent_away_gets_its_whole_reply),
+		UNIT_TEST(a_connection_goes_to_the_front_with_the_fewest),
 		{ NULL, NULL },
 	};
 

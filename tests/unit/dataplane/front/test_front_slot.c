@@ -2,6 +2,7 @@
 /* The order of a session's commands, and how long they wait for a silent node. */
 #include "dataplane/front/front_host.h"
 
+#include "dataplane/replication/replication_core.h"
 #include "tests/unit/dataplane/memcached/memcached_story.h"
 
 #define WAIT_MS 250u
@@ -218,6 +219,58 @@ static void reads_and_the_parts_of_a_flush_do_not_wait_for_each_other(void)
 	end(story);
 }
 
+/* ---- reads at any worker ---- */
+
+/* Node 1 has partition 4 at its worker 0, and partition 1 at its worker 1. */
+static struct story *begin_with_workers(bool is_in_order)
+{
+	struct story *story = begin(3, 2);
+
+	story->cluster.keeps_copies = true;
+	share_partitions(story);
+	story->node.settings.orders_connection[DIALECT_MEMCACHED] = is_in_order;
+	front_session_init(&story->front, &story->host, &memcached_dialect);
+	return story;
+}
+
+static void with_copies_reads_need_one_datagram_for_a_node_and_no_mail(void)
+{
+	struct story *story = begin_with_workers(true);
+	char key[16];
+
+	for (uint32_t p = 1; p < UNIT_CLUSTER_PARTITIONS; p++)
+		give_text(story, "mg %s q\r\n", key_in(p, key));
+	talk(story, "mn\r\n", "MN\r\n");
+	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[0], "forwards_sent"), 2);
+	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[0], "handed_received"), 0);
+	end(story);
+}
+
+static void a_read_does_not_pass_one_that_is_repeated_at_its_worker(void)
+{
+	for (uint32_t is_in_order = 0; is_in_order < 2; is_in_order++) {
+		struct story *story = begin_with_workers(is_in_order);
+		struct core *worker = story->cluster.nodes[1].cores[1];
+		char key[16], other[16], third[16];
+
+		CU_ASSERT_FATAL(
+			replication_core_prepare(
+				worker, &(struct copy_settings){ 1500, false, 65536 }, true) == 0);
+		worker->replication->told[1] = 0;
+		story->cluster.decide = silence_node_1;
+		give_text(story, "mg %s\r\nmg %s\r\nmg %s\r\n", key_in(4, other), key_in(1, key),
+			  nth_key_in(4, 1, third));
+		turn(story);
+		story->cluster.decide = NULL;
+		give_text(story, "mg %s\r\n", key);
+		turn(story);
+		CU_ASSERT_EQUAL(core_counter_read(&worker->counters, COUNT_OP_GET), 0);
+		talk(story, "", "EN\r\nEN\r\nEN\r\nEN\r\n");
+		CU_ASSERT_EQUAL(core_counter_read(&worker->counters, COUNT_OP_GET), 2);
+		end(story);
+	}
+}
+
 /* ---- reservations ---- */
 
 static uint8_t ignore_answer(void *context, struct proxy_request *request)
@@ -354,6 +407,8 @@ int main(void)
 		UNIT_TEST(a_lock_is_not_released_before_the_write_that_it_guards),
 		UNIT_TEST(with_copies_only_writes_of_one_partition_travel_together),
 		UNIT_TEST(reads_and_the_parts_of_a_flush_do_not_wait_for_each_other),
+		UNIT_TEST(with_copies_reads_need_one_datagram_for_a_node_and_no_mail),
+		UNIT_TEST(a_read_does_not_pass_one_that_is_repeated_at_its_worker),
 		UNIT_TEST(a_cache_does_not_take_a_reservation_for_silence),
 		UNIT_TEST(a_large_append_finishes_beside_plain_writes),
 		UNIT_TEST(a_closed_connection_ends_its_reservation),

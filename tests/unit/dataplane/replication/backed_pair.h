@@ -19,6 +19,7 @@ static struct unit_cluster cluster;
 static struct unit_client client;
 static struct unit_datagram request;
 static uint32_t partition;
+static uint32_t worker_count = 1;
 static uint8_t payload[2048];
 static struct wire_reply_op reply;
 static bool withholds;           /* all that the backup sends to the owner */
@@ -67,6 +68,8 @@ static inline void pass(uint32_t ms)
 {
 	for (uint32_t i = 0; i < ms; i++) {
 		unit_cluster_advance(&cluster, 1);
+		for (uint32_t worker = 0; worker < worker_count; worker++)
+			core_count(&cluster.nodes[OWNER].cores[worker]->counters, COUNT_HEARTBEATS);
 		unit_node_turn(&cluster.nodes[OWNER]);
 		unit_node_turn(&cluster.nodes[BACKUP]);
 		unit_cluster_pump(&cluster);
@@ -86,8 +89,8 @@ static inline void order(uint32_t node, enum partition_command_kind kind)
 
 	if (kind == PARTITION_FINALIZE) {
 		command.epoch = 2;
-		command.version = partition_version(
-			shard_partition(cluster.nodes[node].cores[0]->shard, partition));
+		command.version = partition_version(shard_partition(
+			cluster.nodes[node].cores[partition % worker_count]->shard, partition));
 	}
 	unit_node_submit(&cluster.nodes[node], &command);
 	while (!partition_command_is_done(&command))
@@ -130,16 +133,16 @@ static inline bool ask(struct wire_request_op op)
 /* The partition is empty, and has no backup yet. */
 static inline void begin_alone(void)
 {
-	unit_cluster_create(&cluster, 2, 1);
+	unit_cluster_create(&cluster, 2, worker_count);
 	cluster.keeps_copies = cluster.holds_delayed = true;
 	cluster.decide = decide;
 	withholds = slows_writers = false;
 	added_flags = 0;
 	answer_size_max = answered_count = 0;
 	partition = wire_partition_of(KEY, 1, UNIT_CLUSTER_PARTITIONS);
-	for (uint32_t node = 0; node < 2; node++)
+	for (uint32_t i = 0; i < 2 * worker_count; i++)
 		CU_ASSERT_EQUAL_FATAL(replication_core_prepare(
-					      cluster.nodes[node].cores[0],
+					      cluster.nodes[i % 2].cores[i / 2],
 					      &(struct copy_settings){ 1500, false, 65536 }, true),
 				      0);
 	unit_cluster_agree(&cluster, partition, OWNER, 1);

@@ -42,6 +42,7 @@ struct pair {
 	bool is_move_target;                      /* the other node is no backup */
 	uint32_t rescans;
 	uint64_t turn;
+	struct feed_changes changes;
 	uint64_t copies; /* ever opened */
 	uint64_t random;
 	uint64_t writes;
@@ -206,7 +207,7 @@ static inline void open_feed(struct pair *pair, uint32_t p, bool is_merging)
 	CU_ASSERT_TRUE_FATAL(replication_apply_begin(pair->apply, p, name.copy, owner_instance,
 						     !pair->is_move_target));
 	replication_feed_open(&pair->feeds[p], shard_partition(pair->owner.shard, p), pair->stream,
-			      name, &pair->turn);
+			      name, &pair->turn, &pair->changes);
 	pair->is_whole[p] = false;
 }
 
