@@ -38,11 +38,14 @@ struct client_ping {
 	uint64_t answered_us; /* 0 = not yet */
 };
 
-/* The value in a result of a blocking call. */
+/* A block holds one or more values of the results of a blocking call. */
 struct client_value {
 	struct client_value *next;
 	uint8_t bytes[];
 };
+
+/* A handle keeps the memory of so many finished GETs, because malloc() is slow for a batch. */
+#define CLIENT_SPARES_MAX 256u
 
 struct godwit {
 	struct client_world world;
@@ -82,6 +85,9 @@ struct godwit {
 
 	struct client_ping ping;
 	struct client_value *values; /* of the last blocking call */
+	/* The next value is copied here, if it has at most 'value_room' bytes. */
+	uint8_t *value_at;
+	size_t value_room;
 	size_t blocked;              /* operations the present blocking call waits for */
 	bool is_in_callback;
 	/* client_segment_allow_batches() sets this. */
@@ -90,6 +96,8 @@ struct godwit {
 	bool is_refused; /* the last handshake that has ended was refused */
 	bool has_copies; /* a node has said so: a partition without an owner may soon have one */
 	struct godwit_stats stats;
+	uint32_t spare_count;
+	struct client_operation *spares[CLIENT_SPARES_MAX];
 };
 
 /* godwit_open() in a world of the caller's. */

@@ -51,6 +51,7 @@ static struct client_value *take_last_values(struct godwit *client)
 	if (client->is_in_callback)
 		return NULL;
 	client->values = NULL;
+	client->value_room = 0;
 	return values;
 }
 

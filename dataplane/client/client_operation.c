@@ -54,7 +54,7 @@ enum godwit_status godwit_operation_set_ttl(struct godwit_operation *operation, 
 	return GODWIT_OK;
 }
 
-static bool is_known(const struct godwit_operation *wanted)
+static inline bool is_known(const struct godwit_operation *wanted)
 {
 	uint8_t opcode = wire_opcode_of(wanted);
 
@@ -82,7 +82,7 @@ static bool takes_value(uint8_t opcode)
 	       wire_opcode_rule(opcode)->value_size_max > 0;
 }
 
-static bool is_valid(const struct godwit_operation *wanted)
+static inline bool is_valid(const struct godwit_operation *wanted)
 {
 	uint8_t opcode = wire_opcode_of(wanted);
 
@@ -162,12 +162,32 @@ struct client_operation *client_operation_make(const struct wire_request_op *op,
 					   .is_write = wire_opcode_rule(op->opcode)->is_write,
 					   .value_size = value_size,
 					   .key_size = op->key_size,
+					   .key_room = op->key_size,
 					   .wire_size = (uint32_t)wire_size };
 	made->key_offset = (uint16_t)(wire_size - op->key_size - value_size);
 	made->wire = made->bytes;
 	wire_request_op_write(made->wire, op);
 	wire_put_u32(made->wire + 4, value_size);
 	return made;
+}
+
+bool client_operation_reuse(struct client_operation *spare, const struct godwit_operation *wanted)
+{
+	const struct wire_request_op op = { .opcode = WIRE_GET,
+					    .key = wanted->key,
+					    .key_size = (uint16_t)wanted->key_size };
+	const uint16_t key_room = spare->key_room;
+
+	if (wanted->opcode != GODWIT_OP_GET || wanted->key_size > key_room || !is_valid(wanted))
+		return false;
+	*spare = (struct client_operation){ .opcode = WIRE_GET,
+					    .key_size = op.key_size,
+					    .key_offset = WIRE_REQUEST_OP_SIZE,
+					    .key_room = key_room,
+					    .wire_size = (uint32_t)wire_request_op_size(&op),
+					    .wire = spare->bytes };
+	wire_request_op_write(spare->wire, &op);
+	return true;
 }
 
 /* Only the bytes become a META. The library goes on treating the operation as the store that is in it. */

@@ -40,6 +40,7 @@ struct client_operation {
 	uint8_t opcode;
 	bool is_write;
 	bool is_alone;              /* to be sent in a datagram of its own */
+	bool is_gathered;           /* This attempt goes to another worker of the key's node. */
 	bool was_too_large;         /* its value did not fit beside others */
 	bool was_sent;              /* in an earlier request that was given up */
 	bool was_unavailable;       /* and another node was looked for since */
@@ -65,6 +66,7 @@ struct client_operation {
 	uint32_t value_size;
 	uint16_t key_size;
 	uint16_t key_offset;
+	uint16_t key_room; /* 'bytes' can hold a GET with a key of this size. */
 	uint32_t wire_size;
 	/* A PUT_PART leaves its last part.size bytes in the whole value, here. Others have NULL. */
 	const uint8_t *tail;
@@ -104,5 +106,10 @@ struct client_operation *client_operation_make(const struct wire_request_op *op,
  */
 enum godwit_status client_operation_create(struct client_operation **operation,
 					   const struct godwit_operation *wanted);
+
+/* Makes 'wanted' in the memory of a finished operation, and returns true, if it is a valid plain GET
+ * whose key fits there.
+ */
+bool client_operation_reuse(struct client_operation *spare, const struct godwit_operation *wanted);
 
 #endif

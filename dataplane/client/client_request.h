@@ -107,4 +107,9 @@ void client_request_abandon(struct godwit *client, struct client_request *reques
  */
 void client_request_detach(struct godwit *client, struct client_operation *operation);
 
+/* Moves the reads that are queued for several idle workers of a node to one of them, as far as they
+ * fit one datagram. So a small batch takes one for each node, and a large one reaches all workers.
+ */
+void client_request_gather(struct godwit *client);
+
 #endif

@@ -226,7 +226,14 @@ static void take_reply(struct godwit *client, const struct client_request *reque
 		       struct client_operation *operation, const struct wire_reply_op *reply)
 {
 	struct client_session *session = request->session;
+	const bool was_gathered = operation->is_gathered;
 
+	/* That a worker leaves a read to the key's own one says nothing against the map. */
+	operation->is_gathered = false;
+	if (was_gathered && reply->status == WIRE_NOT_OWNER) {
+		client_route(client, operation);
+		return;
+	}
 	if (wire_status_is_refusal(reply->status)) {
 		operation->refusal = (enum godwit_status)reply->status;
 		if (operation->part_of && operation->part_of->operation->deadline_us != 0)

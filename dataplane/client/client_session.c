@@ -249,6 +249,7 @@ static bool open_session(struct godwit *client, struct client_session *session,
 	session->node_ipv4 = grant->ipv4;
 	session->has_slots = grant->features & WIRE_FEATURE_SLOTS;
 	session->has_room = grant->features & WIRE_HELLO_HAS_ROOM;
+	session->shares_reads = grant->features & WIRE_HELLO_SHARES_READS;
 	session->series = (struct client_series){ 0 };
 	session->is_unreached = false;
 	session->worker_count = grant->worker_count;
@@ -511,12 +512,10 @@ void client_session_fill(struct godwit *client, struct client_session *session, 
 	struct client_session *carrier = client_session_carrier(client, session);
 
 	probe(client, session, carrier);
-	while (can_send(client, session, carrier)) {
-		if (only_full &&
-		    session->queue_bytes < client_segment_batch_size(client, carrier) &&
-		    session->queue_count < WIRE_OP_COUNT_MAX)
-			return;
-		if (!client_request_build(client, session, carrier))
+	while (!only_full || session->queue_bytes >= client_segment_batch_size(client, carrier) ||
+	       session->queue_count >= WIRE_OP_COUNT_MAX) {
+		if (!can_send(client, session, carrier) ||
+		    !client_request_build(client, session, carrier))
 			return;
 	}
 }

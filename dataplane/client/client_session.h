@@ -84,6 +84,8 @@ struct client_session {
 	bool has_slots;     /* Its node places keys by wire_slot.h. */
 	/* Its node has said WIRE_HELLO_HAS_ROOM. */
 	bool has_room;
+	/* Its node has said WIRE_HELLO_SHARES_READS. */
+	bool shares_reads;
 	uint32_t datagram_size_max;
 	uint32_t long_size_max; /* of a write, or the reply to a read; at least datagram_size_max */
 	uint32_t value_size_max;

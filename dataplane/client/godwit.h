@@ -379,7 +379,7 @@ GODWIT_API enum godwit_status godwit_ttl(struct godwit *client, const void *key,
 
 /* ---- batches ----
  *
- * Operations are packed into as few datagrams as possible, grouped by the server port that serves
+ * Operations are packed into as few datagrams as possible, grouped by the node or port that serves
  * their keys. results[i] belongs to operation i. Each operation has its own outcome: a batch is not
  * atomic. The values of all results stay valid until the next blocking call on the handle, and may
  * be that call's keys and values. Returns the number of results that are GODWIT_OK.

@@ -247,7 +247,8 @@ static size_t answer_ops(struct fake_server *fake, struct fake_port *port,
 		at = wire_request_op_read(at, bytes + size, &op);
 		if (!at)
 			die("a request overruns its datagram");
-		if (fake->owners[partition_of(fake, &op)] != port->node && !fake->forwards)
+		if ((fake->owners[partition_of(fake, &op)] != port->node && !fake->forwards) ||
+		    (fake->doubts && partition_of(fake, &op) % fake->worker_count != port->worker))
 			answer_not_owner(fake, partition_of(fake, &op), &answer, owner);
 		else
 			execute_op(fake, &op, &answer);
@@ -402,6 +403,8 @@ static void on_hello(struct fake_server *fake, struct fake_port *port,
 			.base_port = (uint16_t)fake->base_port,
 			.worker_index = (uint16_t)port->worker,
 			.replay_window_size = FAKE_WINDOW,
+			.features = fake->features,
+			.long_size_max = fake->long_size_max,
 			.uptime_ms = fake->tells ? uptime_ms(fake) : 0,
 			.ipv4 = fake->tells ? INADDR_LOOPBACK + port->node + fake->tells_node
 					    : 0 });

@@ -92,6 +92,9 @@ struct fake_server {
 	const char *seeds; /* instead of the first node's address */
 
 	bool forwards;       /* each node answers for the keys of all */
+	uint32_t features;
+	uint32_t long_size_max;
+	bool doubts;         /* A worker answers NOT_OWNER for the keys of the others. */
 	bool tells;          /* HELLO_REPLY has the new fields */
 	uint32_t tells_node; /* added to the number of the node that it names */
 	uint64_t started_us;

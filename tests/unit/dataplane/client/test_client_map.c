@@ -2,6 +2,7 @@
 /* The partition map: each operation goes where its key is served, also while the map changes. */
 #include <stdio.h>
 
+#include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "tests/unit/dataplane/client/fake_server.h"
 #include "tests/unit/unit.h"
@@ -52,6 +53,54 @@ static void each_node_gets_the_keys_it_owns(void)
 	CU_ASSERT_EQUAL(fake->client->stats.redirects, 0);
 	for (uint32_t i = 0; i < fake->port_count; i++)
 		CU_ASSERT(fake->ports[i].requests > 0);
+	fake_server_destroy(fake);
+}
+
+/* Returns how many datagrams a batch of the first 'count' keys takes. */
+static uint64_t datagrams_to_read(struct fake_server *fake, uint32_t count)
+{
+	const uint64_t before = fake->requests;
+
+	CU_ASSERT_EQUAL_FATAL(godwit_get_many(fake->client, keys, count, results), count);
+	for (uint32_t i = 0; i < count; i++)
+		CU_ASSERT_NSTRING_EQUAL(results[i].value, key_names[i], 7);
+	return fake->requests - before;
+}
+
+static void a_small_batch_of_reads_takes_one_datagram_for_each_node(void)
+{
+	struct fake_server *fake = fake_server_create(2, 3, 64);
+
+	fake->features = WIRE_HELLO_SHARES_READS;
+	fake->tells = true;
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, NULL), GODWIT_OK);
+	CU_ASSERT_EQUAL(godwit_set_many(fake->client, pairs, KEY_COUNT, 0, results), KEY_COUNT);
+	CU_ASSERT_EQUAL(godwit_set_many(fake->client, pairs, 60, 0, results), 60);
+	CU_ASSERT(datagrams_to_read(fake, KEY_COUNT) >= 6 && fake->misrouted == 0);
+	CU_ASSERT_EQUAL(datagrams_to_read(fake, 60), 2);
+	CU_ASSERT_EQUAL(godwit_get(fake->client, "key0001", 6, NULL), GODWIT_NOT_FOUND);
+	CU_ASSERT_EQUAL(godwit_get(fake->client, key_names, 250, NULL), GODWIT_NOT_FOUND);
+	CU_ASSERT_EQUAL(godwit_get(fake->client, "", 0, NULL), GODWIT_INVALID_ARGUMENT);
+	fake->doubts = true;
+	CU_ASSERT_EQUAL(datagrams_to_read(fake, 60), 6);
+	CU_ASSERT(fake->client->stats.redirects == 0 && fake->map_requests == 1);
+	fake->lose = 2;
+	CU_ASSERT_EQUAL(datagrams_to_read(fake, 60), 6);
+	fake_server_destroy(fake);
+}
+
+/* The keys are absent, so the replies are short, but the client expects values of 64 bytes. */
+static void reads_share_a_long_reply_unless_the_path_loses(void)
+{
+	struct fake_server *fake = fake_server_create(1, 1, 64);
+
+	fake->long_size_max = WIRE_LONG_SIZE;
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, NULL), GODWIT_OK);
+	godwit_get_many(fake->client, keys, 60, results);
+	CU_ASSERT_EQUAL(fake->requests, 1);
+	client_pace_on_loss(&fake->client->map.home->pace, fake->now_us, fake->now_us);
+	godwit_get_many(fake->client, keys, 60, results);
+	CU_ASSERT_EQUAL(fake->requests, 1 + 4);
 	fake_server_destroy(fake);
 }
 
@@ -790,6 +839,8 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(each_worker_gets_the_keys_of_its_partitions),
 		UNIT_TEST(each_node_gets_the_keys_it_owns),
+		UNIT_TEST(a_small_batch_of_reads_takes_one_datagram_for_each_node),
+		UNIT_TEST(reads_share_a_long_reply_unless_the_path_loses),
 		UNIT_TEST(a_large_map_comes_in_pages),
 		UNIT_TEST(pages_survive_loss_and_disorder),
 		UNIT_TEST(a_moved_partition_is_followed),
