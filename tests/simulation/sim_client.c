@@ -84,7 +84,7 @@ static uint32_t read_value(struct sim_history *history, uint32_t index, bool in_
 	return number;
 }
 
-void sim_client_read_directly(struct sim_history *history, struct core *core, uint32_t key)
+bool sim_client_read_directly(struct sim_history *history, struct core *core, uint32_t key)
 {
 	const struct sim_read read = sim_history_begin_read(history, key);
 	const char *name = history->keys[key].name;
@@ -97,10 +97,10 @@ void sim_client_read_directly(struct sim_history *history, struct core *core, ui
 	if (!direct_read_add(core->route, &core->shared->key_secret, &batch, (const uint8_t *)name,
 			     (uint32_t)strlen(name), history->keys[key].partition) ||
 	    direct_read(core, &batch) == 0)
-		return;
+		return false;
 	item = batch.items[0];
 	if (item && item_is_manifest(item) && !direct_read_parts(core, &batch, 0, joined))
-		return;
+		return false;
 	if (item)
 		reply = (struct wire_reply_op){ .value = item_is_manifest(item) ? joined
 										: item_value(item),
@@ -109,6 +109,7 @@ void sim_client_read_directly(struct sim_history *history, struct core *core, ui
 			     item ? read_value(history, key, false, reply) : 0);
 	/* The final check counts the reads that its clients have finished. */
 	history->reads--;
+	return !item;
 }
 
 /* ---- operations ---- */

@@ -169,7 +169,9 @@ uint32_t sim_client_of_ipv4(uint32_t ipv4);
 /* The client whose address and port a frame is for; UINT32_MAX for none. */
 uint32_t sim_client_of_frame(const uint8_t *frame);
 
-/* Reads the key at this core as a TCP port would without a request, and checks any answer. */
-void sim_client_read_directly(struct sim_history *history, struct core *core, uint32_t key);
+/* Reads the key at this core as a TCP port would without a request, and checks any answer.
+ * Returns whether a miss was told.
+ */
+bool sim_client_read_directly(struct sim_history *history, struct core *core, uint32_t key);
 
 #endif
