@@ -26,6 +26,11 @@
 
 /* A request that has reached the wrong node waits so long for newer routes. */
 #define REFUSED_WAIT_MS 5u
+/* For each read that another worker has refused, so many later ones go straight to their own, up to
+ * a limit. Keys that are written all the time would otherwise be asked for twice.
+ */
+#define EXACT_READS 128u
+#define EXACT_READS_MAX 4096u
 /* The delay before a large value is sent again doubles with every fourth RETRY, up to this count.
  */
 #define REFUSALS_MAX 12u
@@ -243,10 +248,12 @@ static void take_reply(struct proxy *proxy, struct proxy_request *request)
 		/* During a move, two nodes may each name the other as the owner for a while. */
 		if (has_owner(proxy, request))
 			proxy_extend_deadline(proxy, request);
-		take_refusal(proxy, request,
-			     has_missed_worker(proxy, request) || has_newer_map(proxy, request)
-				     ? 0
-				     : REFUSED_WAIT_MS);
+		if (has_missed_worker(proxy, request)) {
+			proxy->exact_reads = MIN(proxy->exact_reads + EXACT_READS, EXACT_READS_MAX);
+			take_refusal(proxy, request, 0);
+			break;
+		}
+		take_refusal(proxy, request, has_newer_map(proxy, request) ? 0 : REFUSED_WAIT_MS);
 		break;
 	case WIRE_UNAVAILABLE:
 		if ((is_control(proxy) && !route_of(proxy)->keeps_copies) ||

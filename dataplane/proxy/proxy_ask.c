@@ -358,6 +358,10 @@ __attribute__((flatten)) bool proxy_ask_any_worker(struct proxy *proxy, uint32_t
 						   struct proxy_request *request,
 						   const struct wire_request_op *op)
 {
+	if (unlikely(proxy->exact_reads > 0)) {
+		proxy->exact_reads--;
+		return proxy_ask(proxy, hash, request, op);
+	}
 	return ask(proxy, hash, request, op, true);
 }
 

@@ -154,6 +154,8 @@ struct proxy {
 	 * value.
 	 */
 	uint32_t value_room;
+	/* So many more reads go to their own workers, because other workers have refused some. */
+	uint32_t exact_reads;
 	uint32_t filling_count;
 	struct proxy_datagram *filling[FILLING_MAX];
 	/* These datagrams are complete, and wait to be sent. */

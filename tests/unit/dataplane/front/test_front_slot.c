@@ -267,6 +267,12 @@ static void a_read_does_not_pass_one_that_is_repeated_at_its_worker(void)
 		CU_ASSERT_EQUAL(core_counter_read(&worker->counters, COUNT_OP_GET), 0);
 		talk(story, "", "EN\r\nEN\r\nEN\r\nEN\r\n");
 		CU_ASSERT_EQUAL(core_counter_read(&worker->counters, COUNT_OP_GET), 2);
+
+		/* After a refusal, the next reads go straight to their workers. */
+		worker->replication->told[1] = 0;
+		give_text(story, "mg %s\r\nmg %s\r\n", other, key);
+		talk(story, "", "EN\r\nEN\r\n");
+		CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[1], "status_not_owner"), 1);
 		end(story);
 	}
 }
