@@ -63,10 +63,10 @@ enum peer_reach dataplane_peer_reach(const struct dataplane *dataplane, uint32_t
  * second. Returns in how many milliseconds it wants an earlier call, or 0.
  */
 uint32_t dataplane_try_paths(struct dataplane *dataplane, uint64_t now_ms);
-/* Returns the state of the network path to the node with 'ipv4' and outgoing 'token', or NULL if
+/* Returns the state of the link to the node with 'ipv4' and outgoing 'token', or NULL if
  * there is none. It is valid until the routes change.
  */
-struct peer_path *dataplane_peer_path(const struct dataplane *dataplane, uint32_t ipv4,
+struct peer_link *dataplane_peer_link(const struct dataplane *dataplane, uint32_t ipv4,
 				      uint64_t token);
 
 /* Tells the workers that 'count' backups of the partition are up to date; the default is 0. Workers

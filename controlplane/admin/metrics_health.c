@@ -88,6 +88,21 @@ static void write_sick_members(const struct cluster *cluster, struct metrics_tex
 	}
 }
 
+static void write_failing(const struct cluster *cluster, struct metrics_text *text)
+{
+	const struct node *self = cluster_self(cluster);
+	char name[NODE_NAME_SIZE];
+
+	metrics_begin(text, "godwit_requests_failing", "gauge",
+		      "1 for each member, also this one, at which many of this node's requests "
+		      "fail or wait.");
+	for (uint32_t i = 0; i < node_ids_count(&self->health.failing); i++)
+		metrics_print(text, "godwit_requests_failing{from=\"%s\",to=\"%s\"} 1\n",
+			      self->name,
+			      membership_name(cluster_members(cluster), self->health.failing.ids[i],
+					      name));
+}
+
 static void write_table(const struct cluster *cluster, struct metrics_text *text)
 {
 	static const struct raft none;
@@ -153,6 +168,7 @@ void metrics_health_write(const struct cluster *cluster, const struct snapshot_s
 {
 	write_cluster(cluster, text);
 	write_sick_members(cluster, text);
+	write_failing(cluster, text);
 	write_table(cluster, text);
 	write_loss(cluster, text);
 	if (snapshots)

@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reports the members and links that lose frames or stall copies. */
+/* Reports the members and links that lose frames or stall copies, and those where requests fail. */
 #include <stdio.h>
+#include <string.h>
 
 #include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/health/findings.h"
 #include "controlplane/health/sickness.h"
+
+/* A finding names at most so many nodes or links. */
+#define PLACES_MAX 6u
 
 /* Reports all links with this symptom for which no member is to blame, in one finding. */
 static void check_links(struct findings *f, enum peer_symptom symptom, const bool *is_skipped)
@@ -36,6 +40,21 @@ static void check_links(struct findings *f, enum peer_symptom symptom, const boo
 				     words->cause, words->remedy);
 }
 
+static void check_flows(struct findings *f, const struct node *node)
+{
+	char name[NODE_NAME_SIZE];
+
+	if (node_ids_count(&node->health.dead_flows) > 0)
+		cluster_check_notice(
+			f, "flow_dead",
+			"%s and %s reach each other only on some pairs of their UDP ports: look "
+			"for "
+			"a dead leg of a bond, a dead one of several equal routes, or a firewall",
+			node->name,
+			membership_name(cluster_members(f->cluster), node->health.dead_flows.ids[0],
+					name));
+}
+
 void cluster_check_paths(struct findings *f)
 {
 	bool is_skipped[NODE_COUNT_MAX] = { false };
@@ -54,7 +73,43 @@ void cluster_check_paths(struct findings *f)
 					? ", so it gives its partitions and clients away"
 					: "",
 				sickness_words(symptom)->cause, sickness_words(symptom)->remedy);
+		if (member)
+			check_flows(f, &member->node);
 	}
 	for (enum peer_symptom symptom = PEER_LOSSY; symptom != PEER_SOUND; symptom--)
 		check_links(f, symptom, is_skipped);
+}
+
+static void add_place(char *text, size_t size, const char *from, const char *to)
+{
+	const size_t at = strlen(text);
+
+	if (strcmp(from, to) == 0)
+		snprintf(text + at, size - at, "%s at %s", at ? "," : "", from);
+	else
+		snprintf(text + at, size - at, "%s from %s to %s", at ? "," : "", from, to);
+}
+
+void cluster_check_outcomes(struct findings *f)
+{
+	const struct membership *members = cluster_members(f->cluster);
+	char places[CLUSTER_PROBLEM_SIZE] = "", name[NODE_NAME_SIZE];
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < membership_index_end(members); i++) {
+		const struct member *member = cluster_check_living(f, i);
+		const struct node_ids *failing = member ? &member->node.health.failing : NULL;
+
+		for (uint32_t k = 0; failing && k < node_ids_count(failing); k++) {
+			if (count++ < PLACES_MAX)
+				add_place(places, sizeof(places), member->node.name,
+					  membership_name(members, failing->ids[k], name));
+		}
+	}
+	if (count > 0)
+		cluster_check_found(
+			f, "requests_failing",
+			"many requests fail, time out or have to be repeated%s%s: check "
+			"the network, the CPUs and the load of these nodes",
+			places, count > PLACES_MAX ? ", and elsewhere" : "");
 }

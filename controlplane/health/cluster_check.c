@@ -380,7 +380,8 @@ static void check_strangers(struct findings *f)
 /* Says which findings of `cluster check` follow from others, so that one outage is one problem. */
 
 /* Each kind in a list stands between two blanks. */
-#define AFTER_ABSENCE " unserved copies_missing voters_changing rebalancing unwell "
+#define AFTER_ABSENCE                                                                              \
+	" unserved copies_missing voters_changing rebalancing unwell requests_failing "
 #define WITHOUT_SERVICE AFTER_ABSENCE "fenced fence_waits member_fenced "
 
 /* The deepest cause comes first. */
@@ -396,13 +397,15 @@ static const struct cause {
 	{ "new_era", WITHOUT_SERVICE },
 	{ "ownerless", AFTER_ABSENCE },
 	{ "member_dead", AFTER_ABSENCE },
-	{ "member_sick", AFTER_ABSENCE "no_share data_unreachable " },
+	{ "member_sick", AFTER_ABSENCE "no_share data_unreachable flow_dead " },
 	{ "member_suspect", AFTER_ABSENCE },
 	{ "stopped", AFTER_ABSENCE },
 	{ "fence_waits", " fenced unserved " },
 	{ "fenced", " unserved " },
 	{ "member_fenced", " unserved " },
-	{ "awaited", " unserved " },
+	{ "awaited", " unserved requests_failing " },
+	{ "data_unreachable", " requests_failing " },
+	{ "worker_stalled", " requests_failing " },
 };
 
 static void assign_cause(const struct cause *cause, struct cluster_problem *problems,
@@ -450,6 +453,7 @@ uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *pr
 		cluster_check_stops,
 		cluster_check_clocks,
 		cluster_check_losses,
+		cluster_check_outcomes,
 	};
 	struct findings findings = { cluster, problems, 0 };
 

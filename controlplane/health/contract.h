@@ -15,6 +15,7 @@
 #include "controlplane/health/margin.h"
 #include "controlplane/health/node_report.h"
 #include "controlplane/health/node_watch.h"
+#include "controlplane/health/outcomes.h"
 #include "controlplane/health/port_watch.h"
 #include "controlplane/health/queue_watch.h"
 #include "controlplane/health/refusal_watch.h"

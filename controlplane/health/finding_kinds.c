@@ -71,6 +71,8 @@ static const struct finding_kind {
 	  "and the status page have this advice, and a pipe gets it with `--wide` or "
 	  "`--strict`.",
 	  "Check its host and its network." },
+	{ "flow_dead", "notice", "Two members reach each other only on some pairs of UDP ports.",
+	  "Look for a dead leg of a bond, a dead one of several equal routes, or a firewall." },
 	{ "forked", "problem",
 	  "There are two clusters, because nodes have gone on from old files or after their "
 	  "removal. Both sides may report it.",
@@ -167,6 +169,10 @@ static const struct finding_kind {
 	  "See that it runs, or try a longer `--timeout`." },
 	{ "rebalancing", "problem", "Partitions are moving, or wait for their turn.",
 	  "Stop no node until `godwitctl migrations` shows none." },
+	{ "requests_failing", "problem",
+	  "Many requests fail, time out or have to be repeated, at a node or between two.",
+	  "Follow the other findings. Without any, check the network, the CPUs and the load of "
+	  "the named nodes." },
 	{ "secret_file_unusable", "advice",
 	  "A changed file with secrets cannot be used, so its former content stays in force.",
 	  "Repair the file before the node's next start." },

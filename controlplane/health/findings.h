@@ -64,6 +64,9 @@ void cluster_advise_clocks(struct findings *findings);
 /* Reports members and links that lose frames, with the symptom and its likely cause. */
 void cluster_check_paths(struct findings *findings);
 
+/* Reports where many requests fail or wait, whether or not a cause is known. */
+void cluster_check_outcomes(struct findings *findings);
+
 /* --- check_balance.c --- */
 
 /* Advises about a key that overloads its worker, a member that will be full early, and members that differ in cluster.balance. */

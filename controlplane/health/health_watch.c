@@ -299,6 +299,36 @@ static void look_at_counters(struct health_watch *watch, const struct health_sou
 	health->refusals = source->refusals;
 }
 
+/* Returns the link's bytes a second since the last call, in its busier direction. TCP clients, the
+ * bus and other programs can fill the link too, so the kernel's counters go before the port's.
+ */
+static uint64_t measure_traffic(struct health_watch *watch, const struct health_source *source,
+				const struct core_counters *sums)
+{
+	const struct port_host_bytes before = watch->traffic;
+	const uint64_t took_ms = RTE_MAX(source->now_ms - watch->traffic_ms, UINT64_C(1));
+	struct port_host_bytes now = { (uint32_t)sums->values[COUNT_BYTES_RECEIVED],
+				       (uint32_t)sums->values[COUNT_BYTES_TRANSMITTED] };
+
+	port_host_read_bytes(&cluster_self(source->cluster)->data, &now);
+	watch->traffic = now;
+	watch->traffic_ms = source->now_ms;
+	return UINT64_C(1000) * RTE_MAX(now.received - before.received, now.sent - before.sent) /
+	       took_ms;
+}
+
+static void look_at_delays(struct health_watch *watch, const struct health_source *source,
+			   const struct core_counters *sums, struct node_health *health)
+{
+	const uint64_t bytes_per_s =
+		watch->traffic_ms ? measure_traffic(watch, source, sums) : SICKNESS_TRAFFIC_UNKNOWN;
+
+	if (!sickness_judge_delays(source->cluster, source->dataplane, bytes_per_s, health))
+		watch->traffic_ms = 0;
+	else if (watch->traffic_ms == 0)
+		measure_traffic(watch, source, sums);
+}
+
 static void look_at_port(struct health_watch *watch, const struct health_source *source,
 			 struct node_health *health)
 {
@@ -321,6 +351,7 @@ static void look_at_port(struct health_watch *watch, const struct health_source 
 	watch->port_bytes = bytes;
 	watch->port_frames = sums.values[COUNT_FRAMES_RECEIVED];
 	watch->port_missed = port.rx_missed;
+	look_at_delays(watch, source, &sums, health);
 	sickness_look(source->cluster, source->dataplane, migrator_trials(source->migrator),
 		      source->now_ms < watch->swamped_until_ms, health);
 }
@@ -366,7 +397,7 @@ static void look_at_handover(const struct health_source *source, struct node_hea
 
 void health_watch_look(struct health_watch *watch, const struct health_source *source)
 {
-	struct node_health health = { 0 };
+	struct node_health health = { .traits = source->traits };
 
 	look_at_presences(watch, source->cluster);
 	look_at_peers(watch, source, &health);
@@ -374,6 +405,7 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 	look_at_counters(watch, source, &health);
 	look_at_room(watch, source, &health);
 	look_at_port(watch, source, &health);
+	outcome_watch_look(&watch->outcomes, source->cluster, source->dataplane, &health);
 	look_at_cluster(source, &health);
 	look_at_handover(source, &health);
 	placement_collect_lack(source->cluster, &health);

@@ -8,8 +8,10 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/config/options.h"
+#include "controlplane/health/outcomes.h"
 #include "controlplane/migration/migrator.h"
 #include "dataplane/dataplane.h"
+#include "dataplane/net/port_host.h"
 
 /* A trouble is reported for this long after its counter last grew. */
 #define HEALTH_WATCH_MS 30000u
@@ -79,6 +81,10 @@ struct health_watch {
 	uint64_t port_missed;
 	/* Until then this node's own traffic can explain lost frames. */
 	uint64_t swamped_until_ms;
+	/* The link had carried so much at 'traffic_ms', which is 0 while no delay needs judging. */
+	struct port_host_bytes traffic;
+	uint64_t traffic_ms;
+	struct outcome_watch outcomes;
 };
 
 /* Holds the parts of the node that health_watch_look() inspects, and what other watches have found. */
@@ -89,6 +95,7 @@ struct health_source {
 	const struct options *options;
 	const struct log *log;
 	uint32_t counted_troubles; /* This is the result of node_watch_troubles(). */
+	uint32_t traits;           /* These are bits of enum node_trait. */
 	struct node_refusals refusals;
 	bool is_stalled;
 	bool is_snapshot_failing;

@@ -13,6 +13,8 @@
 /* The first symptom and all worse ones hold work up. From the second on they blame the peer. */
 #define HARMFUL PEER_STALLS
 #define BLAMING PEER_STALLS_ALONE
+/* A queue that overflows is taken to hold at least so many bytes. */
+#define QUEUE_BYTES_MIN 12000u
 
 /* Counts the node's paths to running members that have at least that symptom. */
 static uint32_t count_paths(const struct cluster *cluster, const struct node *node,
@@ -47,6 +49,65 @@ static bool is_credible(const struct cluster *cluster, const struct node *node,
 
 /* ---- this node ---- */
 
+struct peer_link *sickness_link_to(const struct cluster *cluster, const struct dataplane *dataplane,
+				   const struct member *member)
+{
+	if (!member_may_run(cluster, member))
+		return NULL;
+	return dataplane_peer_link(dataplane, node_address_alias(&member->node.data),
+				   node_session_token(cluster_self(cluster), &member->node));
+}
+
+bool sickness_judge_delays(const struct cluster *cluster, const struct dataplane *dataplane,
+			   uint64_t bytes_per_s, struct node_health *health)
+{
+	const struct membership *members = cluster_members(cluster);
+	uint32_t longest_ms = 0;
+	bool has_room = false;
+
+	for (uint32_t i = 1; i < membership_index_end(members); i++) {
+		const struct peer_link *link =
+			sickness_link_to(cluster, dataplane, membership_at(members, i));
+
+		if (!link || peer_link_is_silent(link))
+			continue;
+		longest_ms = RTE_MAX(longest_ms, peer_path_lasting_delay_ms(&link->path));
+		/* The other end may not yet have accepted the delay that this one has. */
+		if (link->path.is_lossy)
+			longest_ms = RTE_MAX(longest_ms, link->path.quick_ms);
+		/* One path without a delay shows that this node's own link is not full. */
+		has_room |= link->path.delayed_count == 0;
+	}
+	if (longest_ms == 0)
+		return false;
+	if (bytes_per_s < QUEUE_BYTES_MIN * 1000 / longest_ms) {
+		health->traits |= NODE_TRAIT_LIGHT_TRAFFIC;
+		has_room = true;
+	}
+	for (uint32_t i = 1; has_room && i < membership_index_end(members); i++) {
+		const struct member *member = membership_at(members, i);
+		struct peer_link *link = sickness_link_to(cluster, dataplane, member);
+
+		if (link && (member->node.health.traits & NODE_TRAIT_LIGHT_TRAFFIC))
+			peer_path_accept_delay(&link->path);
+	}
+	return true;
+}
+
+/* A dead flow makes the path lossy at both ends, although only one may have work for that flow. */
+static void look_at_flows(const struct node *self, const struct node *other, struct peer_link *link,
+			  struct node_health *health)
+{
+	const bool is_dead = peer_flow_is_dead(&link->flow_test);
+
+	if ((self->health.troubles | other->health.troubles) & NODE_TROUBLE_STALLED)
+		return;
+	if (is_dead)
+		node_ids_add(&health->dead_flows, other->id);
+	if (is_dead || node_ids_has(&other->health.dead_flows, self->id))
+		peer_path_note_dead_flow(&link->path);
+}
+
 /* If only the link between two members is lossy, the one with the higher id gives way. */
 static bool yields_link(const struct cluster *cluster, const struct node *other)
 {
@@ -62,20 +123,22 @@ static bool yields_link(const struct cluster *cluster, const struct node *other)
  */
 static enum peer_symptom find_symptom(const struct cluster *cluster,
 				      const struct dataplane *dataplane,
-				      const struct sync_trials *trials, uint32_t index)
+				      const struct sync_trials *trials, uint32_t index,
+				      struct node_health *health)
 {
 	const struct member *member = membership_at(cluster_members(cluster), index);
 	const struct node *self = cluster_self(cluster);
+	struct peer_link *link = sickness_link_to(cluster, dataplane, member);
 	enum peer_symptom earlier;
 	struct peer_path *path;
 
 	if (!member || !member_may_serve_again(member))
 		return PEER_SOUND;
 	earlier = node_symptom_towards(self, &member->node);
-	path = dataplane_peer_path(dataplane, node_address_alias(&member->node.data),
-				   node_session_token(self, &member->node));
-	if (!path || !member_may_run(cluster, member))
+	if (!link)
 		return earlier >= BLAMING ? earlier : PEER_SOUND;
+	path = &link->path;
+	look_at_flows(self, &member->node, link, health);
 	if (earlier == PEER_LOSSY_ALONE)
 		peer_path_inherit_blame(path);
 	if (peer_symptom_without_blame(node_symptom_towards(&member->node, self)) == PEER_LOSSY)
@@ -180,7 +243,7 @@ void sickness_look(const struct cluster *cluster, const struct dataplane *datapl
 	enum peer_symptom symptoms[NODE_COUNT_MAX] = { PEER_SOUND };
 
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++)
-		symptoms[i] = find_symptom(cluster, dataplane, trials, i);
+		symptoms[i] = find_symptom(cluster, dataplane, trials, i, health);
 	collect_paths(cluster, symptoms, &health->paths);
 	health->is_sick = (self->health.is_sick || !is_swamped) && is_accused(cluster, symptoms) &&
 			  is_dispensable(cluster);

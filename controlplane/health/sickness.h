@@ -13,10 +13,24 @@
 #define CONTROLPLANE_HEALTH_SICKNESS_H
 
 #include "controlplane/cluster/contract.h"
-#include "dataplane/core/core_peer_path.h"
+#include "dataplane/core/core_peer_link.h"
 
 struct dataplane;
 struct sync_trials;
+
+/* Returns this node's link to the member, or NULL if there is none. 'member' may be NULL. */
+struct peer_link *sickness_link_to(const struct cluster *cluster, const struct dataplane *dataplane,
+				   const struct member *member);
+
+#define SICKNESS_TRAFFIC_UNKNOWN UINT64_MAX
+
+/* Decides whether lasting delays are queues. A queue holds the product of its delay and its rate,
+ * and one of a few frames overflows no switch. So a node with less traffic announces that, and the
+ * others then count the losses behind their delay to it. 'bytes_per_s' is the traffic of this
+ * node's link in its busier direction. Returns whether the next call needs that number.
+ */
+bool sickness_judge_delays(const struct cluster *cluster, const struct dataplane *dataplane,
+			   uint64_t bytes_per_s, struct node_health *health);
 
 /* Puts this node's paths into 'health', and whether it is sick. 'is_swamped' says that its own
  * traffic can explain losses. It does not become sick then, because its load would only move on.

@@ -33,6 +33,8 @@
 	X(REQUESTS, requests, "REQUESTs executed")                                                 \
 	X(REQUESTS_REFUSED, requests_refused, "REQUESTs refused as a whole: bad or too large")     \
 	X(REQUESTS_REPEATED, requests_repeated, "copies of a write answered with the first reply") \
+	X(REQUESTS_PUT_OFF, requests_put_off, "REQUESTs answered RETRY as a whole")                \
+	X(TCP_TIMEOUTS, tcp_timeouts, "operations of TCP clients that got no answer in time")      \
 	X(REPLAY_WINDOWS_FULL, replay_windows_full,                                                \
 	  "writes put off because too many sessions write")                                        \
 	X(REPLAY_EVICTIONS, replay_evictions,                                                      \

@@ -20,6 +20,10 @@
  * coarse and workers sleep.
  */
 #define JITTER_MS 3u
+/* A queue is long if it delays tests by more than this. */
+#define LONG_QUEUE_MS 20u
+/* A delay counts as lasting after this many slow tests in a row. */
+#define LASTING_TRIALS 3u
 /* After this many slow tests in a row without a loss, a path's delay is put down to a longer route,
  * and not to congestion. A congested link that loses LOSS_HIGH passes them once in a billion times.
  * PEER_SHAPE_SERIES is judged after the lower number, because a mistake there costs little.
@@ -62,12 +66,17 @@ static bool doubts_series(const struct peer_path *path)
 	       !path->loses_series && path->loss < LOSS_LOW;
 }
 
+static bool has_long_queue(const struct peer_path *path)
+{
+	return path->slowest_ms > path->quick_ms + LONG_QUEUE_MS;
+}
+
 /* Such a path has no room for a series of frames, whose loss would not count anyway. One quick
  * trial ends that, or late answers now and then would hide a fault or a repair for ever.
  */
 static bool seems_congested(const struct peer_path *path)
 {
-	return path->slowest_ms >= path->quick_ms + PEER_TRIAL_MS &&
+	return has_long_queue(path) &&
 	       (path->slow_count > 0 || path->streaks[PEER_SHAPE_FULL] < 0) &&
 	       path->slow_count < LONGER_WAY_SERIES_TRIALS;
 }
@@ -147,18 +156,39 @@ static uint32_t take_answers(struct peer_path *path, uint32_t *fastest_ms)
 	return passed;
 }
 
+static uint32_t with_jitter(uint32_t round_trip_ms)
+{
+	return round_trip_ms + round_trip_ms / 8 + JITTER_MS;
+}
+
 /* Returns whether a test's round trip of 'fastest_ms' shows a queue in the network. It also updates
  * the estimate of the round trip without queues.
  */
 static bool has_met_queue(struct peer_path *path, uint32_t fastest_ms, bool has_loss)
 {
-	const uint32_t quick_ms = fastest_ms + fastest_ms / 8 + JITTER_MS;
+	const uint32_t quick_ms = with_jitter(fastest_ms);
 
 	path->slow_count = fastest_ms >= path->quick_ms && !has_loss ? path->slow_count + 1 : 0;
 	if (path->quick_ms == 0 || quick_ms < path->quick_ms ||
 	    path->slow_count == LONGER_WAY_TRIALS)
 		path->quick_ms = quick_ms;
+	path->delayed_ms = path->delayed_count > 0 ? MIN(path->delayed_ms, fastest_ms) : fastest_ms;
+	path->delayed_count = fastest_ms >= path->quick_ms ? path->delayed_count + 1 : 0;
 	return fastest_ms >= path->quick_ms;
+}
+
+uint32_t peer_path_lasting_delay_ms(const struct peer_path *path)
+{
+	return path->delayed_count >= LASTING_TRIALS ? path->delayed_ms : 0;
+}
+
+void peer_path_accept_delay(struct peer_path *path)
+{
+	if (peer_path_lasting_delay_ms(path) == 0)
+		return;
+	path->quick_ms = with_jitter(path->delayed_ms);
+	path->delayed_count = 0;
+	peer_path_doubt(path);
 }
 
 static bool is_shape_lost(const struct peer_path *path, enum peer_shape shape, bool was_lost)
@@ -217,6 +247,8 @@ bool peer_path_conclude(struct peer_path *path, uint64_t now_ms)
 		return false;
 	path->shapes = 0;
 	passed = take_answers(path, &fastest_ms);
+	if (has_long_queue(path))
+		path->full_ms = path->tried_ms;
 	if (passed == 0) {
 		path->unanswered_count += wait_ms < ROUTINE_MS;
 		return false;
@@ -262,6 +294,13 @@ void peer_path_inherit_blame(struct peer_path *path)
 		return;
 	path->is_lossy = path->is_lossy_alone = path->was_lossy = true;
 	path->loss = MAX(path->loss, LOSS_HIGH);
+	path->contrary_ms = 0;
+}
+
+void peer_path_note_dead_flow(struct peer_path *path)
+{
+	path->is_lossy = path->was_lossy = true;
+	path->loss = 100 * PERCENT;
 	path->contrary_ms = 0;
 }
 

@@ -3,7 +3,8 @@
  *
  * A trial is a few PINGs of different shapes that leave together. Its losses count only if one is
  * answered without delay: the peer then runs, and no queue on the way is full, so any loss is a
- * fault of the path. A full link, a paused peer and a cut therefore make no path lossy.
+ * fault of the path. A full link, a paused peer and a cut therefore make no path lossy. A delay
+ * that stays under light traffic is no queue: see peer_path_accept_delay().
  *
  * If one shape keeps failing while a simpler one passes, the workers fall back to the simpler one
  * (transport_segment_cut.h), until the trials pass again. If the shape in use is often lost, the
@@ -101,6 +102,11 @@ struct peer_path {
 	 */
 	uint32_t quick_ms;
 	uint32_t slowest_ms;
+	/* This many answered tests in a row were slow, and the fastest of them took this long. */
+	uint32_t delayed_count;
+	uint32_t delayed_ms;
+	/* The last test that found a long queue began at this time, or never if it is 0. */
+	uint64_t full_ms;
 	/* This is the share of the path's tests that lost a PING, as a moving average in
 	 * millionths.
 	 */
@@ -148,6 +154,23 @@ void peer_path_doubt(struct peer_path *path);
  * to that member was blamed. A path that has ever been lossy stays as it is.
  */
 void peer_path_inherit_blame(struct peer_path *path);
+
+/* Marks the path as lossy, until its tests have passed for some seconds after the last call. */
+void peer_path_note_dead_flow(struct peer_path *path);
+
+/* Returns the least round trip of the last tests if all of them were slow, and otherwise 0. */
+uint32_t peer_path_lasting_delay_ms(const struct peer_path *path);
+
+/* Takes a lasting delay for the length of the route, so that it excuses no loss. Call it if the
+ * traffic is too light to cause that delay.
+ */
+void peer_path_accept_delay(struct peer_path *path);
+
+/* Returns whether the tests of the last 'within_ms' have found a long queue. */
+static inline bool peer_path_was_full(const struct peer_path *path, uint64_t within_ms)
+{
+	return path->full_ms != 0 && path->tried_ms < path->full_ms + within_ms;
+}
 
 enum peer_symptom peer_path_symptom(const struct peer_path *path);
 

@@ -194,10 +194,14 @@ static int meet_link(struct route_table *table, uint16_t node, const struct rout
 	const struct wire_map_node *to = &table->nodes[node];
 	struct peer_link *link = before ? find_link(before, to) : NULL;
 
-	if (!link)
-		link = calloc(1, sizeof(*link));
-	if (!link)
-		return -ENOMEM;
+	if (!link) {
+		const uint16_t own_workers = table->nodes[table->self].worker_count;
+
+		link = calloc(1, sizeof(*link) + own_workers * sizeof(*link->work));
+		if (!link)
+			return -ENOMEM;
+		link->own_workers = own_workers;
+	}
 	link->ipv4 = to->ipv4;
 	link->port = to->base_port;
 	link->references++;

@@ -195,3 +195,33 @@ bool port_host_address_by(const char *device, char interface[IF_NAMESIZE])
 	freeifaddrs(all);
 	return is_found;
 }
+
+static const char *find_interface(const struct ifaddrs *all, const struct node_address *address)
+{
+	for (const struct ifaddrs *i = all; i; i = i->ifa_next) {
+		const struct node_address own = is_of_host(i->ifa_addr)
+							? node_address_of_socket(i->ifa_addr)
+							: NODE_ADDRESS_NONE;
+
+		if (node_address_same_host(&own, address))
+			return i->ifa_name;
+	}
+	return "";
+}
+
+void port_host_read_bytes(const struct node_address *address, struct port_host_bytes *bytes)
+{
+	struct ifaddrs *all = NULL;
+	const char *name;
+
+	if (getifaddrs(&all) < 0)
+		return;
+	name = find_interface(all, address);
+	for (const struct ifaddrs *i = all; i; i = i->ifa_next) {
+		const struct rtnl_link_stats *stats = i->ifa_data;
+
+		if (stats && strcmp(i->ifa_name, name) == 0)
+			*bytes = (struct port_host_bytes){ stats->rx_bytes, stats->tx_bytes };
+	}
+	freeifaddrs(all);
+}

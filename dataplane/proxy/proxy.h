@@ -63,6 +63,8 @@ struct proxy_world {
 	const uint64_t *raw_ms;
 	/* This is the index of the core, or PROXY_CONTROL_THREAD. */
 	uint32_t index;
+	/* These are the counters of the core, or NULL. */
+	struct core_counters *counters;
 	/* Takes a packet to the core that is to dispatch it. */
 	void (*send)(void *context, struct rte_mbuf *mbuf, uint32_t dispatcher);
 	/* This is called after a series of send(). It may be NULL. */

@@ -68,6 +68,7 @@ struct proxy_world proxy_world_of(struct core *core)
 				     .now_ms = &core->now_ms,
 				     .raw_ms = &core->raw_ms,
 				     .index = core->index,
+				     .counters = &core->counters,
 				     .send = send_by_core,
 				     .flush = flush_core,
 				     .context = core };

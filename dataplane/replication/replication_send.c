@@ -765,17 +765,30 @@ uint32_t replication_send_idle_ms(const struct core *core)
 	return core->replication->settings.lease_ms / IDLE_SHARE;
 }
 
-/* Asks for an early trial of the network path if the stream's acknowledgement is overdue. */
+/* Asks for an early trial of the network path if the stream's acknowledgement is overdue, and for
+ * a test of its flow if that lasts.
+ */
 static void note_stall(struct core *core, struct stream_slot *stream_slot)
 {
 	const struct route_peer *peer;
+	struct peer_flow flow;
 
 	if (replication_stream_stats(stream_slot->stream)->underway == 0 ||
 	    core->now_ms < replication_stream_repeat_ms(stream_slot->stream))
 		return;
 	peer = peer_of(core, stream_slot);
-	if (peer && peer->link)
-		peer_path_note_stall(&peer->link->path);
+	if (!peer || !peer->link)
+		return;
+	peer_path_note_stall(&peer->link->path);
+	if (stream_slot->overdue_ms <= stream_slot->answered_ms)
+		stream_slot->overdue_ms = core->now_ms;
+	if (core->now_ms < stream_slot->overdue_ms + PEER_STALL_MS)
+		return;
+	flow = (struct peer_flow){ (uint16_t)core->index,
+				   (uint16_t)(stream_slot->port - peer->link->port) };
+	peer_flow_report(&peer->link->flow_test, flow);
+	if (stream_slot_holds_replies(stream_slot))
+		peer_link_note_stall(peer->link, flow);
 }
 
 static void tick_stream_slot(struct core *core, struct stream_slot *stream_slot)

@@ -89,6 +89,7 @@ void request_answer_refuse_each(struct core *core, struct request *request,
 void request_answer_retry(struct core *core, struct request *request,
 			  const struct request_summary *summary)
 {
+	core_count(&core->counters, COUNT_REQUESTS_PUT_OFF);
 	request->is_open = true;
 	request_answer_refuse_each(core, request, summary, WIRE_RETRY);
 }

@@ -38,6 +38,7 @@
 /* Where a request is sent. */
 struct forward_target {
 	struct peer_address address;
+	struct peer_link *link;
 	uint32_t ownership; /* see FORWARD in wire_format.h */
 };
 

@@ -222,4 +222,6 @@ void sick_node_choose(struct sim_options *options)
 	options->node_count =
 		options->node_count ?: 3 + (uint32_t)(options->seed / SICK_NODE_COUNT % 3);
 	options->partition_count = 16;
+	if (options->seed % SIM_SICKNESS_COUNT == SIM_LOSES_A_FLOW)
+		options->worker_count = 2;
 }

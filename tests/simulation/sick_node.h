@@ -6,7 +6,7 @@
 #include "tests/simulation/sim.h"
 
 /* So many successive seeds take each sickness once with a stop of that node, and once without. */
-#define SICK_NODE_COUNT 14u
+#define SICK_NODE_COUNT 18u
 
 /* Sets nodes, faults and script by options->seed. Two copies, unless options->copies says three. */
 void sick_node_choose(struct sim_options *options);

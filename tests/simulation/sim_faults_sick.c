@@ -19,6 +19,12 @@ void sim_make_sick(struct sim *sim, uint32_t index, enum sim_sickness_kind kind)
 		[SIM_LOSES_BOTH_WAYS] = { "loses in both directions",
 					  { .inbound_percent = percent,
 					    .outbound_percent = percent } },
+		[SIM_LOSES_WITH_DELAY] = { "loses and delays",
+					   { .inbound_percent = percent,
+					     .outbound_percent = percent,
+					     .delay_us = 4000 * (scale + 1) } },
+		[SIM_LOSES_A_FLOW] = { "loses a flow",
+				       { .dead_flows = SIM_FLOW(scale % 2, scale % 2) } },
 		[SIM_IS_NARROW] = { "has a narrow link", { .bytes_per_s = 100000u << scale } },
 		[SIM_IS_FULL] = { "has a full link",
 				  { .inbound_percent = percent - 10,
@@ -63,8 +69,21 @@ static bool is_dropped(struct sim *sim, uint32_t percent)
 	return percent > 0 && sim_is_chosen(sim, percent);
 }
 
-bool sim_passes_sickness(struct sim *sim, const struct sim_event *event, size_t size,
-			 uint64_t *queued_us)
+static bool is_on_dead_flow(const struct sim_sickness *sickness, const struct sim_event *event,
+			    const uint8_t *frame)
+{
+	uint32_t from, to;
+
+	if (event->kind != EVENT_FRAME || sickness->spared_nodes >> event->node & 1 ||
+	    wire_get_u16(frame + PACKET_AT_ETHERTYPE) == PACKET_ETHERTYPE_ARP)
+		return false;
+	from = wire_get_u16(frame + PACKET_AT_UDP_SOURCE) - UNIT_NODE_PORT;
+	to = wire_get_u16(frame + PACKET_AT_UDP_DESTINATION) - UNIT_NODE_PORT;
+	return sickness->dead_flows & SIM_FLOW(from % SIM_WORKER_MAX, to % SIM_WORKER_MAX);
+}
+
+bool sim_passes_sickness(struct sim *sim, const struct sim_event *event, const uint8_t *bytes,
+			 size_t size, uint64_t *queued_us)
 {
 	const struct server *from;
 	struct sim_sickness *to;
@@ -74,13 +93,15 @@ bool sim_passes_sickness(struct sim *sim, const struct sim_event *event, size_t 
 	from = &sim->servers[event->from];
 	to = &sim->servers[event->node].sickness;
 	if (sim_is_too_long(sim, event->from, event->node, size) ||
+	    is_on_dead_flow(&from->sickness, event, bytes) ||
+	    sim->now_us % SECOND_US < RTE_MAX(from->sickness.flap_us, to->flap_us) ||
 	    is_dropped(sim, from->sickness.outbound_percent) ||
 	    is_dropped(sim, to->inbound_percent))
 		return false;
 	if (event->kind == EVENT_FRAME && (from->sickness.loses_series || to->loses_series) &&
 	    from->node->sends_series)
 		return false;
-	*queued_us += to->queued_us;
+	*queued_us += to->queued_us + to->delay_us;
 	if (to->bytes_per_s == 0)
 		return true;
 	to->busy_us = RTE_MAX(to->busy_us, sim->now_us);

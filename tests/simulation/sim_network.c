@@ -86,7 +86,7 @@ static void throw_copy(struct sim *sim, struct sim_event event, const uint8_t *b
 	uint64_t queued_us;
 
 	if (!is_queued(sim, &event, size, &queued_us) ||
-	    !sim_passes_sickness(sim, &event, size, &queued_us))
+	    !sim_passes_sickness(sim, &event, bytes, size, &queued_us))
 		return;
 	memcpy(damaged, bytes, size);
 	event.is_damaged = sim_damage(sim, event.kind, damaged, &size);

@@ -74,10 +74,14 @@ enum sim_sickness_kind {
 	SIM_LOSES_INBOUND,
 	SIM_LOSES_OUTBOUND,
 	SIM_LOSES_BOTH_WAYS,
+	SIM_LOSES_WITH_DELAY,
+	SIM_LOSES_A_FLOW,
 	SIM_IS_NARROW,
 	SIM_IS_FULL,
 	SIM_SICKNESS_COUNT,
 };
+
+#define SIM_FLOW(from_worker, to_worker) (1u << ((from_worker)*SIM_WORKER_MAX + (to_worker)))
 
 /* This is what the way between one node and the others does to both networks. Zeros do nothing. */
 struct sim_sickness {
@@ -87,6 +91,14 @@ struct sim_sickness {
 	uint32_t outbound_percent;
 	/* Datagrams for the node wait so long behind other traffic. */
 	uint32_t queued_us;
+	/* They take so much longer on an idle link. */
+	uint32_t delay_us;
+	/* What the node sends on these flows is lost: see SIM_FLOW(). */
+	uint32_t dead_flows;
+	/* That does not apply to the nodes with these bits. */
+	uint32_t spared_nodes;
+	/* The node's link is dead for so long in each second. */
+	uint32_t flap_us;
 	/* They pass a short queue at this rate. What that has taken is through at 'busy_us'. */
 	uint32_t bytes_per_s;
 	uint64_t busy_us;
@@ -188,6 +200,9 @@ struct sim_proposals {
 };
 
 struct sim {
+	/* Clients have had errors from the first time to the second, and no check has told of them. */
+	uint64_t errors_since_us, errors_until_us;
+	uint64_t refusal_count;
 	struct sim_options options;
 	struct sim_result *result;
 	struct prng prng;
@@ -463,8 +478,8 @@ void sim_make_sick(struct sim *sim, uint32_t index, enum sim_sickness_kind kind)
 /* Whether a message of that size is too long for the way between the two nodes. */
 bool sim_is_too_long(const struct sim *sim, uint32_t from, uint32_t to, size_t size);
 /* Whether a datagram passes the sickness of both its ends. It adds its wait to '*queued_us'. */
-bool sim_passes_sickness(struct sim *sim, const struct sim_event *event, size_t size,
-			 uint64_t *queued_us);
+bool sim_passes_sickness(struct sim *sim, const struct sim_event *event, const uint8_t *bytes,
+			 size_t size, uint64_t *queued_us);
 
 /* ---- sim_faults_disks.c ---- */
 
@@ -524,6 +539,8 @@ void sim_forget_removals(struct sim *sim, uint32_t wiped);
 void sim_check_routes(void *context, uint32_t node, const struct route_table *table);
 /* Requests that wait for the end of a move (invariant 4). */
 void sim_check_parking(struct sim *sim, uint32_t index);
+/* Checks invariant 29: lasting errors never go with a clean check. */
+void sim_check_outcomes(struct sim *sim);
 /* Whether a node that is up has all of the partition. */
 bool sim_is_copied(const struct sim *sim, uint32_t partition);
 

@@ -36,7 +36,7 @@ static void begin_scene(void *context, struct sim *sim)
 
 static void play(struct sim_options options, void (*scene)(struct sim *sim))
 {
-	options.seed = 1;
+	options.seed = options.seed ?: 1;
 	options.node_count = options.node_count ?: 3;
 	options.partition_count = 16;
 	options.worker_count = options.worker_count ?: 1;
@@ -93,6 +93,111 @@ static void a_lossy_node_is_left_out_and_returns(void)
 	run_sick_nodes(SICK_NODE_COUNT + SIM_LOSES_INBOUND, SICK_NODE_COUNT + SIM_LOSES_OUTBOUND);
 }
 
+static void a_delay_excuses_no_loss(void)
+{
+	run_sick_nodes(SIM_LOSES_WITH_DELAY, SIM_LOSES_WITH_DELAY);
+}
+
+static void a_node_with_dead_flows_is_left_out(void)
+{
+	run_sick_nodes(SIM_LOSES_A_FLOW, SIM_LOSES_A_FLOW);
+}
+
+static bool has_alarm(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (node_ids_count(&cluster_self(cluster_at(sim, i))->health.failing) > 0)
+			return true;
+	}
+	return false;
+}
+
+/* Drops the flow by which node 0 reaches a partition of node 1, of the highest workers. */
+static void kill_flow(struct sim *sim)
+{
+	uint32_t flow = 0;
+
+	for (uint32_t key = 0; key < sim->history.key_count; key++) {
+		const uint32_t p = sim->history.keys[key].partition;
+
+		if (partition_set_has(sim->servers[1].node->held, p))
+			flow = RTE_MAX(flow, SIM_FLOW(p % sim->worker_counts[0],
+						      p % sim->worker_counts[1]));
+	}
+	sim->servers[0].sickness = (struct sim_sickness){ .dead_flows = flow, .spared_nodes = ~2u };
+	for (uint32_t i = 0; i < sim->client_count; i++) {
+		sim->clients[i].gone = ~1u;
+		sim->clients[i].refuge = 0;
+	}
+	sim_set_pauses(sim, 10 * MS);
+}
+
+static void expect_one_end_to_give_way(struct sim *sim)
+{
+	kill_flow(sim);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT((count_owned(sim, 0) == 0) != (count_owned(sim, 1) == 0));
+	sim_set_pauses(sim, 100 * MS);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	CU_ASSERT((count_owned(sim, 0) == 0) != (count_owned(sim, 1) == 0));
+	sim_mend(sim);
+	sick_node_prepare(sim);
+}
+
+static void one_end_of_a_dead_flow_gives_way(void)
+{
+	play((struct sim_options){ .copies = 1, .worker_count = 2 }, expect_one_end_to_give_way);
+	play((struct sim_options){ .copies = 2, .worker_count = 2, .layout = &pair },
+	     expect_one_end_to_give_way);
+	for (uint64_t seed = 1; seed <= 4; seed++)
+		play((struct sim_options){ .seed = seed, .copies = 2, .is_unequal = true },
+		     expect_one_end_to_give_way);
+}
+
+SCENE(a_stalled_worker_is_no_dead_flow, .copies = 1, .worker_count = 2)
+{
+	sim_stall_worker(sim, 2, 1, 12 * SECOND_US);
+	sick_node_expect_calm(sim, 20 * SECOND_US);
+}
+
+/* Of two nodes neither can give way, so sim_check_outcomes() meets errors that last. */
+SCENE(lasting_errors_fail_the_check, .copies = 1, .node_count = 2, .worker_count = 2)
+{
+	kill_flow(sim);
+	sim_run_for(sim, 60 * SECOND_US, NULL);
+	sim_mend(sim);
+	sim_run_for(sim, 8 * SECOND_US, NULL);
+	CU_ASSERT_FALSE(has_alarm(sim));
+}
+
+static bool is_last_named(struct sim *sim)
+{
+	struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];
+	const uint32_t count = cluster_check(cluster_at(sim, 0), problems);
+
+	return count > 0 && strcmp(problems[count - 1].kind, "requests_failing") == 0 &&
+	       strstr(problems[count - 1].text, " to node-2");
+}
+
+SCENE(a_flapping_port_is_named, .copies = 2)
+{
+	sim_set_pauses(sim, 10 * MS);
+	sim->servers[2].sickness.flap_us = 300 * MS;
+	CU_ASSERT(sim_run_for(sim, 15 * SECOND_US, is_last_named));
+}
+
+SCENE(a_stuttering_node_is_named, .copies = 2)
+{
+	for (uint32_t i = 0; i < sim->client_count; i++)
+		sim->clients[i].gone = 1u << 2;
+	sim_set_pauses(sim, 10 * MS);
+	for (uint32_t turn = 0; turn < 24; turn++) {
+		sim->servers[2].paused_us = sim->now_us + 400 * MS;
+		sim_run_for(sim, 500 * MS, NULL);
+	}
+	CU_ASSERT(is_last_named(sim));
+}
+
 static void a_slow_node_keeps_its_copies(void)
 {
 	run_sick_nodes(SIM_IS_NARROW, SIM_IS_FULL);
@@ -145,11 +250,14 @@ SCENE(senders_fall_back_in_a_slower_tunnel, .copies = 2)
 	CU_ASSERT(is_only_problem(sim, "node-2 loses full-size frames"));
 }
 
-SCENE(an_hour_of_slight_loss_changes_nothing, .copies = 2)
+SCENE(an_hour_of_slight_loss_changes_nothing, .copies = 2, .worker_count = 2)
 {
 	sim->servers[2].sickness =
 		(struct sim_sickness){ .inbound_percent = 1, .outbound_percent = 1 };
-	sick_node_expect_calm(sim, 3600 * SECOND_US);
+	/* An alarm would last for five seconds. */
+	for (uint32_t second = 0; second < 3600 && !has_alarm(sim); second += 2)
+		sick_node_expect_calm(sim, 2 * SECOND_US);
+	CU_ASSERT_FALSE(has_alarm(sim));
 }
 
 SCENE(an_hour_of_full_links_changes_nothing, .copies = 2)
@@ -825,6 +933,13 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(senders_fall_back),
 		UNIT_TEST(a_lossy_node_is_left_out_and_returns),
+		UNIT_TEST(a_delay_excuses_no_loss),
+		UNIT_TEST(a_node_with_dead_flows_is_left_out),
+		UNIT_TEST(one_end_of_a_dead_flow_gives_way),
+		UNIT_TEST(a_stalled_worker_is_no_dead_flow),
+		UNIT_TEST(lasting_errors_fail_the_check),
+		UNIT_TEST(a_flapping_port_is_named),
+		UNIT_TEST(a_stuttering_node_is_named),
 		UNIT_TEST(a_slow_node_keeps_its_copies),
 		UNIT_TEST(a_sick_node_stops_in_time),
 		UNIT_TEST(a_lost_series_holds_no_stream_up),

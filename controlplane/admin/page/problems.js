@@ -18,7 +18,7 @@ function groupByCause(problems)
 
 const isLoss = (problem) => problem.kind === "items_lost";
 const isGrave = (notice) => [notice, ...notice.effects].some(
-	(problem) => problem.kind === "unserved" || isLoss(problem));
+	(problem) => ["unserved", "requests_failing"].includes(problem.kind) || isLoss(problem));
 
 /** Says in a few words what clients suffer; null if nothing is known to fail. */
 function findOutage()
@@ -38,6 +38,8 @@ function findOutage()
 					     out === 1 ? "is" : "are"} not served`;
 	if (readOnly > 0)
 		return `writes are refused in ${readOnly} of ${plural(all, "partition")}`;
+	if (problems.some(({ kind }) => kind === "requests_failing"))
+		return "many requests fail or wait";
 	return problems.some(isLoss) ? "items may be lost" : null;
 }
 

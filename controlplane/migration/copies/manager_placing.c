@@ -12,8 +12,6 @@
 #define ARRIVING_COUNT_MAX 128u
 /* A backup whose node answers PINGs may be silent for so many leases before it is replaced. */
 #define STALLED_LEASES 3u
-/* A path is full while its recent trials have waited in queues for longer than this. */
-#define FULL_PATH_MS 20u
 
 /* Who has the partition. */
 struct holders {
@@ -89,34 +87,28 @@ static bool is_usable(const struct sent_copy *copy)
 	return !copy->is_given_up && (copy->state == SENT_NEEDED || copy->is_named);
 }
 
-static bool is_path_full(const struct replica_manager *manager, const struct manager_peer *peer)
+/* On a full link, a few losses in a row silence a stream for a lease, and a new copy would only add
+ * to the load. So a node that answers gets STALLED_LEASES from its last acknowledgement, or from the
+ * last long queue on its path.
+ */
+static bool may_be_full_link(const struct replica_manager *manager, const struct sent_copy *copy)
 {
-	const struct peer_path *path =
-		dataplane_peer_path(manager->options.dataplane, peer->ipv4, peer->token_out);
+	const struct manager_peer *peer = &copy->peer;
+	const struct member *member = manager_find(manager, &peer->instance);
+	const struct peer_link *link =
+		dataplane_peer_link(manager->options.dataplane, peer->ipv4, peer->token_out);
+	const uint64_t wait_ms = (uint64_t)STALLED_LEASES *
+				 manager_times_of(manager, &peer->instance).stream_lease_ms;
+	const bool answers = member && !node_is_unfit(&member->node) &&
+			     manager_data_reach(manager, peer) == PEER_ANSWERS;
 
-	return path && path->slowest_ms > path->quick_ms + FULL_PATH_MS;
+	return answers && (manager->now_ms < copy->heard_ms + wait_ms ||
+			   (link && peer_path_was_full(&link->path, wait_ms)));
 }
 
-/* On a full link, a few losses in a row silence a stream for a lease. A new copy would only add to
- * the load. So a stream gets more time while its node is fit and answers, and all the time that it
- * needs while its path is full.
- */
 static bool is_overdue(const struct replica_manager *manager, const struct sent_copy *copy)
 {
-	const struct member *member;
-
-	if (!copy->is_silent)
-		return false;
-	member = manager_find(manager, &copy->peer.instance);
-	if (!member || node_is_unfit(&member->node))
-		return true;
-	if (is_path_full(manager, &copy->peer))
-		return false;
-	return manager_data_reach(manager, &copy->peer) != PEER_ANSWERS ||
-	       manager->now_ms >=
-		       copy->heard_ms + (uint64_t)STALLED_LEASES *
-						manager_times_of(manager, &copy->peer.instance)
-							.stream_lease_ms;
+	return copy->is_silent && !may_be_full_link(manager, copy);
 }
 
 /* Whether one of the partition's copies is left to a member that the cluster waits for. */

@@ -336,7 +336,7 @@ bool dataplane_sweeps_shelves(const struct dataplane *dataplane __rte_unused)
 	return false;
 }
 
-struct peer_path *dataplane_peer_path(const struct dataplane *dataplane __rte_unused,
+struct peer_link *dataplane_peer_link(const struct dataplane *dataplane __rte_unused,
 				      uint32_t ipv4 __rte_unused, uint64_t token __rte_unused)
 {
 	return NULL;

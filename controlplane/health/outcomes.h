@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Judges what becomes of requests, whatever the cause. The verdict only informs operators: no
+ * partition moves for it.
+ *
+ * A second is bad if requests have waited for a stalled flow, if over 1 % have failed, if over 10 %
+ * had to be repeated, or if more were put off than served. Six bad seconds among fifteen begin a
+ * report, so a usual failover does not. Five good seconds in a row end it.
+ */
+#ifndef CONTROLPLANE_HEALTH_OUTCOMES_H
+#define CONTROLPLANE_HEALTH_OUTCOMES_H
+
+#include "controlplane/cluster/contract.h"
+#include "dataplane/dataplane.h"
+
+struct outcome_history {
+	/* The recent cost of failures exceeds the number of requests by this much. */
+	int16_t excess;
+	/* Bit 0 is set if the last second was bad, bit 1 for the one before, and so on. */
+	uint16_t bad_seconds;
+	bool is_failing;
+};
+
+/* It begins zeroed. */
+struct outcome_watch {
+	/* The index is that of membership_at(), so the first entry is about this node itself. */
+	struct outcome_history histories[NODE_COUNT_MAX];
+	/* These are the sums of this node's counters at the last look. */
+	uint64_t operations;
+	uint64_t cost;
+};
+
+/* Fills health->failing, and logs its changes. Call it once a second. */
+void outcome_watch_look(struct outcome_watch *watch, const struct cluster *cluster,
+			const struct dataplane *dataplane, struct node_health *health);
+
+#endif
