@@ -277,6 +277,15 @@ static json_t *hex_of(const uint8_t *bytes, size_t size)
 	return hex;
 }
 
+static json_t *chain_of(SSL_CTX *tls)
+{
+	char *text = tls ? tls_context_chain_text(tls) : NULL;
+	json_t *chain = json_string(text);
+
+	free(text);
+	return chain;
+}
+
 /* The report is for members, since it has the digest of the users. */
 static json_t *report_here(const struct security_routes *routes)
 {
@@ -288,11 +297,12 @@ static json_t *report_here(const struct security_routes *routes)
 	has_users = facts.options->users_file[0] != '\0';
 	if (has_users)
 		users_digest(facts.users, digest);
-	return json_pack("{sb sb so? so so*}", "has_tls", facts.expiry_s != 0, "has_users",
+	return json_pack("{sb sb so? so so* so*}", "has_tls", facts.expiry_s != 0, "has_users",
 			 has_users, "certificate_expires_unix_s",
 			 facts.expiry_s ? json_integer(facts.expiry_s) : NULL, "findings",
 			 security_findings(&facts), USERS_DIGEST,
-			 has_users ? hex_of(digest, sizeof(digest)) : NULL);
+			 has_users ? hex_of(digest, sizeof(digest)) : NULL, "certificate_chain",
+			 chain_of(facts.tls));
 }
 
 static void handle_member(void *context, const struct admin_request *request,

@@ -6,6 +6,7 @@
 #include "controlplane/admin/inspection.h"
 #include "controlplane/admin/metrics_text.h"
 #include "controlplane/config/options.h"
+#include "controlplane/util/tls_context.h"
 #include "dataplane/access/access_users.h"
 
 /* A certificate that expires within so many days is reported. */
@@ -16,6 +17,7 @@
 struct security_facts {
 	const struct options *options;
 	const struct users *users; /* NULL = there are none */
+	SSL_CTX *tls;              /* NULL = it has no certificate */
 	int64_t now_s;
 	int64_t expiry_s; /* of its certificate; 0 = it has none */
 	int64_t begin_s;

@@ -13,6 +13,8 @@
 #include "controlplane/ctl/paragraph.h"
 #include "controlplane/ctl/request_view.h"
 #include "controlplane/util/deadline.h"
+#include "controlplane/util/secret_file.h"
+#include "controlplane/util/tls_context.h"
 
 #define POLL_MS 200
 #define JOIN_MS_MAX 30000
@@ -99,6 +101,42 @@ static void advise(json_t *advice, const json_t *node, const char *kind, const c
 						json_sprintf("%s: %s", json_text_at(node, "name"), text)));
 }
 
+/* Only a client knows which CAs it trusts, so nodes cannot judge this. If no certificate is trusted,
+ * this program just lacks the CA, as it may when it speaks plain HTTP.
+ */
+static void check_authorities(const struct ctl *ctl, const json_t *nodes, json_t *problems)
+{
+	const struct tls_files files = { .authorities = { ctl->ca_file, "--ca-file" } };
+	json_t *found = json_array(), *node;
+	SSL_CTX *context = NULL;
+	bool trusts_any = false;
+	char error[512];
+	size_t i;
+
+	json_array_foreach(nodes, i, node)
+	{
+		const char *chain = json_string_value(json_object_get(node, "certificate_chain"));
+
+		if (!chain)
+			continue;
+		if (!context && tls_context_create(&context, &files, SECRET_FILE_START_MS, error,
+						   sizeof(error)) != 0)
+			break;
+		if (tls_context_trusts(context, chain))
+			trusts_any = true;
+		else
+			advise(found, node, "certificate_untrusted",
+			       "its certificate comes from another CA, so clients refuse it: give "
+			       "it one "
+			       "of the cluster's CA, or add its CA to --ca-file and to all "
+			       "clients");
+	}
+	if (trusts_any)
+		json_array_extend(problems, found);
+	json_decref(found);
+	SSL_CTX_free(context);
+}
+
 /* Adds what the nodes say of their secrets to the problems and the advice. The data port is always open, so ports are named only in detail. */
 static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detailed, bool is_strict)
 {
@@ -143,6 +181,7 @@ static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detaile
 				advise(advice, node, kind, json_text_at(finding, "text"));
 		}
 	}
+	check_authorities(ctl, json_value_at(all, "nodes"), json_object_get(cluster, "problems"));
 	json_decref(own);
 	json_decref(all);
 }
@@ -193,6 +232,7 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 	if (is_mix_accepted) {
 		drop_problems(json_object_get(cluster, "problems"), "settings_differ");
 		drop_problems(json_object_get(cluster, "problems"), "users_differ");
+		drop_problems(json_object_get(cluster, "problems"), "certificate_untrusted");
 	}
 	problems = json_object_get(cluster, "problems");
 	count = json_array_size(problems);

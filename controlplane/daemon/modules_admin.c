@@ -2,6 +2,8 @@
 /* Starts and stops what serves the operator: the watches and the HTTP server with its routes. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
+#include <sys/sysinfo.h>
 
 #include "controlplane/admin/admin_routes.h"
 #include "controlplane/admin/cluster_routes.h"
@@ -32,13 +34,41 @@ static void tell_settled(struct daemon *daemon)
 	service_manager_tell(&daemon->manager, "STATUS=serving, and settled in its cluster");
 }
 
+/* Returns how many of the CPUs that this node may use are free, by the machine's load average. */
+static uint32_t count_free_cpus(const struct daemon *daemon)
+{
+	/* One CPU is left to the control thread and the kernel. */
+	const int64_t own = dataplane_core_count(daemon->dataplane) + 1;
+	struct sysinfo machine;
+	int64_t unloaded;
+
+	if (sysinfo(&machine) != 0)
+		return 0;
+	unloaded = daemon->host.cpu_count - (int64_t)(machine.loads[0] >> SI_LOAD_SHIFT) - 1;
+	return (uint32_t)MAX(MIN(host_cpu_time(&daemon->host) - own, unloaded), 0);
+}
+
+static uint32_t find_traits(const struct daemon *daemon)
+{
+	const struct client_endpoint *announced =
+		&cluster_self(daemon->cluster)->endpoints[CLIENT_WITH_TLS];
+	uint32_t traits = 0;
+
+	if (daemon->secrets.tls && announced->port != 0 && announced->host[0] &&
+	    !tls_context_names_host(daemon->secrets.tls, announced->host))
+		traits |= NODE_TRAIT_HOST_UNCERTIFIED;
+	if (node_watch_lacks_workers(daemon->watches.node, count_free_cpus(daemon)))
+		traits |= NODE_TRAIT_FEW_WORKERS;
+	return traits;
+}
+
 static void sample(void *context)
 {
 	struct daemon *daemon = context;
 	struct rebalance_driver *rebalancer = daemon->steering.rebalancer;
 
-	watch_daemon_sample(&daemon->watches,
-			    rebalancer && rebalance_driver_lacks_room(rebalancer));
+	watch_daemon_sample(&daemon->watches, rebalancer && rebalance_driver_lacks_room(rebalancer),
+			    find_traits(daemon));
 	node_probes_look(&daemon->probes);
 	tell_settled(daemon);
 	migration_routes_look(&daemon->steering);
@@ -90,6 +120,7 @@ static void read_security(const void *context, struct security_facts *facts)
 	*facts = (struct security_facts){
 		.options = secrets->options,
 		.users = secrets->users,
+		.tls = secrets->tls,
 		.now_s = (int64_t)(world_unix_ms(secrets->log->world) / 1000),
 	};
 	if (secrets->tls) {

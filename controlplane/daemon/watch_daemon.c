@@ -27,7 +27,7 @@ static void tell_load(struct watch_daemon *daemon)
 			 });
 }
 
-static void look_at_health(struct watch_daemon *daemon, bool lacks_room_for_moves)
+static void look_at_health(struct watch_daemon *daemon, bool lacks_room_for_moves, uint32_t traits)
 {
 	const struct watch_daemon_options *o = &daemon->options;
 	const struct health_source source = {
@@ -37,6 +37,7 @@ static void look_at_health(struct watch_daemon *daemon, bool lacks_room_for_move
 		.options = o->facts.options,
 		.log = o->facts.log,
 		.counted_troubles = node_watch_troubles(daemon->node),
+		.traits = traits,
 		.refusals = front_daemon_refusals(o->front),
 		.is_stalled = node_watch_is_stalled(daemon->node),
 		.is_snapshot_failing = snapshot_daemon_is_failing(o->snapshots),
@@ -47,13 +48,13 @@ static void look_at_health(struct watch_daemon *daemon, bool lacks_room_for_move
 	health_watch_look(&daemon->health, &source);
 }
 
-void watch_daemon_sample(struct watch_daemon *daemon, bool lacks_room_for_moves)
+void watch_daemon_sample(struct watch_daemon *daemon, bool lacks_room_for_moves, uint32_t traits)
 {
 	node_watch_sample(daemon->node);
 	cluster_set_stalled(daemon->options.cluster, node_watch_is_stalled(daemon->node));
 	/* A new load alone is not announced. It is set first, so that it travels with a new room. */
 	tell_load(daemon);
-	look_at_health(daemon, lacks_room_for_moves);
+	look_at_health(daemon, lacks_room_for_moves, traits);
 }
 
 static void remember(void *context)

@@ -47,7 +47,9 @@ struct watch_daemon {
 int watch_daemon_init(struct watch_daemon *daemon, const struct watch_daemon_options *options);
 void watch_daemon_fini(struct watch_daemon *daemon);
 
-/* Samples the workers, and tells the cluster of their load and health. The caller does this once a second. */
-void watch_daemon_sample(struct watch_daemon *daemon, bool lacks_room_for_moves);
+/* Samples the workers, and tells the cluster of their load and health. The caller does this once a second.
+ * 'traits' has bits of enum node_trait.
+ */
+void watch_daemon_sample(struct watch_daemon *daemon, bool lacks_room_for_moves, uint32_t traits);
 
 #endif

@@ -24,6 +24,13 @@ static const struct finding_kind {
 	  "node's certificate, one in its chain, or an authority of `tls.client_ca_file` has "
 	  "expired, and the file has no valid one of that name.",
 	  "Renew it. The node needs no restart." },
+	{ "certificate_lacks_host", "problem",
+	  "A member announces a host to cluster clients that its certificate does not name.",
+	  "Renew the certificate with that host, or set `resp.cluster_tls_advertise`." },
+	{ "certificate_untrusted", "problem",
+	  "The CAs of `godwitctl` have signed the certificates of some members, but not this "
+	  "one's.",
+	  "Replace it, or add its CA to `--ca-file` and to all clients." },
 	{ "clock_differs", "notice",
 	  "A machine's clock differs from the time that most members have.",
 	  "Synchronize it. Items keep their times to live." },
@@ -64,6 +71,9 @@ static const struct finding_kind {
 	{ "few_partitions", "advice", "There are too few partitions to load all workers.",
 	  "Give the member a larger share or fewer workers, or move the items to a cluster with"
 	  " more `storage.partitions`." },
+	{ "few_workers", "advice",
+	  "A member's workers were over 75 % busy in 10 of the last 32 seconds, beside free CPUs.",
+	  "Start it again with more `data.workers`." },
 	{ "fills_first", "advice", "A member will be full long before the cluster is.",
 	  "Give it more memory, or add a node to its zone." },
 	{ "flapping", "advice",
@@ -185,7 +195,8 @@ static const struct finding_kind {
 	  "Give all members the same value. Check with `--accept-mixed-settings` meanwhile." },
 	{ "snapshot_failed", "problem", "A member cannot save its snapshot.",
 	  "Do not stop it. `godwitctl snapshot status` says what to repair." },
-	{ "stopped", "problem", "A member was stopped, and has not started again.",
+	{ "stopped", "problem",
+	  "A member with a weight or a vote was stopped, and has not started again.",
 	  "Start it, or run `godwitctl cluster remove NODE`." },
 	{ "switching", "problem",
 	  "The cluster starts from old snapshots without a table, and serves nothing yet.",

@@ -475,6 +475,7 @@ void recovery_announce_health(struct cluster *cluster, const struct node_health 
 		self.health.troubles |= NODE_TROUBLE_RESTORING;
 	self.health.troubles |= configured->troubles & NODE_TROUBLE_CRASHED;
 	self.health.settings = configured->settings;
+	self.health.traits |= configured->traits;
 	self.health.has_old_copies = recovery_of(cluster)->offers.old_count > 0;
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }

@@ -255,6 +255,53 @@ static bool names_host(X509 *certificate, const char *host)
 	return host[0] != '.' && X509_check_host(certificate, host, 0, 0, NULL) == 1;
 }
 
+bool tls_context_names_host(const SSL_CTX *context, const char *host)
+{
+	return names_host(SSL_CTX_get0_certificate(context), host);
+}
+
+char *tls_context_chain_text(SSL_CTX *context)
+{
+	STACK_OF(X509) *chain = NULL;
+	char *text = NULL;
+	size_t size;
+	FILE *out = open_memstream(&text, &size);
+
+	if (!out)
+		return NULL;
+	PEM_write_X509(out, SSL_CTX_get0_certificate(context));
+	SSL_CTX_get0_chain_certs(context, &chain);
+	for (int i = 0; i < sk_X509_num(chain); i++)
+		PEM_write_X509(out, sk_X509_value(chain, i));
+	fclose(out);
+	return text;
+}
+
+bool tls_context_trusts(const SSL_CTX *context, const char *text)
+{
+	STACK_OF(X509) *chain = sk_X509_new_null();
+	X509_STORE_CTX *check = X509_STORE_CTX_new();
+	BIO *in = BIO_new_mem_buf(text, -1);
+	bool is_trusted = false;
+
+	for (X509 *one; chain && in && (one = PEM_read_bio_X509(in, NULL, NULL, ""));) {
+		if (sk_X509_push(chain, one) <= 0)
+			X509_free(one);
+	}
+	if (check && sk_X509_num(chain) > 0 &&
+	    X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(context), sk_X509_value(chain, 0),
+				chain)) {
+		X509_STORE_CTX_set_flags(check,
+					 X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
+		is_trusted = X509_verify_cert(check) == 1;
+	}
+	X509_STORE_CTX_free(check);
+	sk_X509_pop_free(chain, X509_free);
+	BIO_free(in);
+	ERR_clear_error();
+	return is_trusted;
+}
+
 /* OpenSSL keeps the list of hosts, but takes them all for names. So this replaces its verdict. */
 static int verify_hosts(int is_good, X509_STORE_CTX *store)
 {

@@ -36,6 +36,15 @@ int tls_context_create(SSL_CTX **context, const struct tls_files *files, uint32_
  */
 bool tls_expect_host(SSL *ssl, const char *host);
 
+/* Returns whether the context's own certificate has that name or IP address. */
+bool tls_context_names_host(const SSL_CTX *context, const char *host);
+
+/* Returns the context's own certificate and its chain as PEM text for free(), or NULL without memory. */
+char *tls_context_chain_text(SSL_CTX *context);
+
+/* Returns whether a CA of the context has signed the chain in 'text'. Dates and hosts do not count. */
+bool tls_context_trusts(const SSL_CTX *context, const char *text);
+
 /* In Unix time. */
 struct tls_validity {
 	int64_t begin_s;

@@ -152,4 +152,25 @@ test_the_delay_is_between_nodes_and_keeps_all_packets_in_order() {
 	echo "# the line has carried $(in_net hub cat /sys/class/net/delay/statistics/rx_packets) packets"
 }
 
+# The check at a fails with these words once c has the certificate of that folder.
+expect_refused_certificate() {
+	cp "$1"/node.{pem,key} "$WORK/c"
+	wait_until 20 eval "! ctl a cluster check >'$WORK/check.log' && logged check '$2'"
+}
+
+test_the_check_names_certificates_that_clients_refuse() {
+	production_prepare
+	cp "$WORK"/secrets/node.{pem,key} "$WORK/c"
+	sed -i "s,$WORK/secrets/node,$WORK/c/node," "$WORK/c/godwitd.yaml"
+	production_start a b c
+	await_check 60 a
+	cp -a "$WORK/secrets" "$WORK/short"
+	"$GODWITCTL" secure init "$WORK/short" 10.77.0.{1,2} 127.0.0.1 >"$WORK/output"
+	expect_refused_certificate "$WORK/short" 'c sends cluster clients to 10.77.0.3'
+	"$GODWITCTL" secure init "$WORK/other" 10.77.0.3 127.0.0.1 >"$WORK/output"
+	expect_refused_certificate "$WORK/other" 'c: its certificate comes from another CA'
+	cat "$WORK"/{secrets,other}/ca.pem >"$WORK/both.pem"
+	GODWIT_CA_FILE=$WORK/both.pem await_check 10 a
+}
+
 run_tests

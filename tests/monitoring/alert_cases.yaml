@@ -147,6 +147,14 @@ tests:
         exp_samples: [{labels: '{alertname="GodwitMemberSick",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'godwit_requests_failing{job="godwit",instance="bad",from="a",to="c"}', values: 1+0x60}
+      - {series: 'godwit_problem{job="godwit",instance="good",kind="requests_failing"}', values: 1+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitRequestsFailing",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'godwit_clock_offset_seconds{job="godwit",instance="bad"}', values: -3+0x60}
       - {series: 'godwit_clock_offset_seconds{job="godwit",instance="good"}', values: 1+0x60}
     promql_expr_test:
@@ -169,6 +177,17 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 40m
         exp_samples: [{labels: '{alertname="GodwitCertificateExpired",instance="bad"}', value: 1}]
+  # The scrapes end with the certificate. The other node is down for another reason.
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_certificate_left_seconds{job="godwit",instance="bad"}', values: 630-60x10 stale}
+      - {series: 'godwit_certificate_left_seconds{job="godwit",instance="good"}', values: 86400-60x10 stale}
+      - {series: 'up{job="godwit",instance="bad"}', values: 1+0x10 0+0x50}
+      - {series: 'up{job="godwit",instance="good"}', values: 1+0x10 0+0x50}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname=~"GodwitCertificateExpired"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
       - {series: 'godwit_secret_files_unusable{job="godwit",instance="bad"}', values: 1+0x60}

@@ -84,6 +84,16 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.member }} {{ $labels.symptom }}. The likely cause is {{ $labels.cause }}."}
+      - alert: GodwitRequestsFailing
+        expr: godwit_requests_failing
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "Many requests fail, time out or have to be repeated from {{ $labels.from }} to {{ $labels.to }}."}
+      - alert: GodwitRequestsFailing
+        expr: godwit_requests_failing
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "Many requests fail, time out or have to be repeated from {{ $labels.from }} to {{ $labels.to }}."}
       - alert: GodwitClockDiffers
         expr: abs(godwit_clock_offset_seconds) > 2
         for: 5m
@@ -95,7 +105,11 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "A certificate expires within 14 days."}
       - alert: GodwitCertificateExpired
-        expr: godwit_certificate_left_seconds <= 0
+        # A scrape over TLS fails from then on, so the time is also counted on from the last samples.
+        expr: >-
+          godwit_certificate_left_seconds <= 0
+          or (last_over_time((godwit_certificate_left_seconds + time())[1d:1m]) - time() <= 0
+          and on (job, instance) up == 0)
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "A certificate has expired, so clients cannot connect with TLS."}
@@ -115,7 +129,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The cluster no longer survives the failure of a node."}
       - alert: GodwitClusterProblem
-        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|voters_away|new_era|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing|items_lost|clock_differs|member_sick"}
+        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|voters_away|new_era|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing|items_lost|clock_differs|member_sick|requests_failing"}
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The cluster has a problem that no other alert covers."}

@@ -413,9 +413,25 @@ static void a_transaction_on_one_tag_is_announced_for_an_hour(void)
 	fixture_fini(&f);
 }
 
+static void only_busy_workers_beside_free_cpus_are_too_few(void)
+{
+	struct fixture f;
+
+	fixture_init(&f);
+	for (uint32_t second = 1; second <= 40; second++) {
+		f.played.workers[0].busy_us += 600000;
+		f.played.workers[1].busy_us += second <= 10 ? 900000 : 0;
+		pass(&f, 1000, true);
+		CU_ASSERT_EQUAL(node_watch_lacks_workers(f.watch, 1), second >= 10 && second <= 32);
+		CU_ASSERT_FALSE(node_watch_lacks_workers(f.watch, 0));
+	}
+	fixture_fini(&f);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(only_busy_workers_beside_free_cpus_are_too_few),
 		UNIT_TEST(a_fast_path_that_is_off_is_logged_once_and_shown),
 		UNIT_TEST(a_port_that_fails_to_wake_is_shown_if_workers_sleep),
 		UNIT_TEST(a_worker_near_its_limit_of_items_is_told_once),
