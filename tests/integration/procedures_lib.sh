@@ -39,12 +39,20 @@ start_node() {
 
 # strike COMMAND...: breaks the victim for FAULT_S. The command has to show that the procedure is still unfinished then.
 strike() {
+	ALARM_FROM=$(date -u +%FT%T)
 	"break_by_$FAULT" "$VICTIM"
 	echo "$(date -u +%T.%3N) $FAULT of $VICTIM" >"$WORK/fault.log"
 	"$@" || fail "the procedure was over before the fault: $*"
 	let_pipe_go
 	sleep $FAULT_S
 	"mend_$FAULT" "$VICTIM"
+	ALARM_UNTIL=$(date -u -d '5 seconds' +%FT%T)
+}
+
+# Only the fault may begin the finding requests_failing, which each node logs. settle sees that it ends.
+expect_no_false_alarm() {
+	expect_equal "false alarms" "$(cat "$WORK"/[a-d].log* |
+		awk -v from="$ALARM_FROM" -v until="$ALARM_UNTIL" '/many requests fail or wait/ && ($1 < from || $1 > until)')" ""
 }
 
 has_b_crashed() {
@@ -96,6 +104,7 @@ cell() {
 	check_sizes a
 	item a export kept: >"$WORK/export" 2>"$WORK/output"
 	expect_numbered_items $KEPT_COUNT "$WORK/export"
+	expect_no_false_alarm
 }
 
 # ---- stops ----

@@ -126,6 +126,22 @@ test_a_fifth_is_lost_in_one_direction() {
 	wait_until 10 is_only_problem 'c loses many frames'
 }
 
+test_a_flow_to_each_node_is_dead() {
+	begin --set data.workers=2
+	switch_drops 'iifname data-c udp sport 7701 udp dport 7701'
+	expect_progress
+	wait_until 10 is_only_problem 'c loses many frames'
+	repair
+}
+
+# procedures_lib.sh looks for the same line of the log.
+test_a_stuttering_node_is_named() {
+	begin
+	wait_until 30 eval 'fault c pause on; sleep 0.4; fault c pause off; sleep 0.1; logged a "many requests fail or wait.*node=c"'
+	expect_match "the check" "$(ctl a cluster check || true)" 'many requests fail.* from a to c'
+	await_check 15 a b c
+}
+
 has_an_end_given_way() {
 	owns c a 0 || owns c b 0
 }

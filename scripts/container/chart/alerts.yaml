@@ -89,11 +89,6 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "Many requests fail, time out or have to be repeated from {{ $labels.from }} to {{ $labels.to }}."}
-      - alert: GodwitRequestsFailing
-        expr: godwit_requests_failing
-        for: 1m
-        labels: {severity: critical}
-        annotations: {summary: "Many requests fail, time out or have to be repeated from {{ $labels.from }} to {{ $labels.to }}."}
       - alert: GodwitClockDiffers
         expr: abs(godwit_clock_offset_seconds) > 2
         for: 5m

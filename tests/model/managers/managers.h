@@ -31,7 +31,7 @@
  *       with the table and backups, each node that the committed entry names has that write, or had it when it died
  *   11  at most one node may answer
  *   12  with one fault at most: a write is acknowledged at least every OUTAGE_MS, where the members can tell who is broken
- *   29  with backups and without faults, no request is parked while the voters commit, and a cancelled move changes no owner
+ *   30  with backups and without faults, no request is parked while the voters commit, and a cancelled move changes no owner
  *
  * With local acknowledgements, only a failover may lose writes.
  *

@@ -84,10 +84,10 @@ static void check_planned_commit(struct model *model)
 		return;
 	for (uint32_t i = 0; i < NODES; i++) {
 		if (state->sites[i].worker.access != PARTITION_BY_ROUTE)
-			model->violation = "invariant 29: a parked request waits for a commit";
+			model->violation = "invariant 30: a parked request waits for a commit";
 	}
 	if (state->is_cancelled && state->table.entry.owner.id != id_of(0))
-		model->violation = "invariant 29: a cancelled move changes the owner";
+		model->violation = "invariant 30: a cancelled move changes the owner";
 }
 
 /* Each commit goes to the active members. Rows have no versions here, because only the leader sets them and it is never late. */
