@@ -63,7 +63,7 @@ bool sickness_judge_delays(const struct cluster *cluster, const struct dataplane
 {
 	const struct membership *members = cluster_members(cluster);
 	uint32_t longest_ms = 0;
-	bool has_room = false;
+	bool has_room = false, has_slow_trial = false;
 
 	for (uint32_t i = 1; i < membership_index_end(members); i++) {
 		const struct peer_link *link =
@@ -72,26 +72,23 @@ bool sickness_judge_delays(const struct cluster *cluster, const struct dataplane
 		if (!link || peer_link_is_silent(link))
 			continue;
 		longest_ms = RTE_MAX(longest_ms, peer_path_lasting_delay_ms(&link->path));
-		/* The other end may not yet have accepted the delay that this one has. */
-		if (link->path.is_lossy)
-			longest_ms = RTE_MAX(longest_ms, link->path.quick_ms);
 		/* One path without a delay shows that this node's own link is not full. */
-		has_room |= link->path.delayed_count == 0;
+		has_room |= peer_path_lasting_delay_ms(&link->path) == 0;
+		has_slow_trial |= link->path.delayed_count > 0;
 	}
-	if (longest_ms == 0)
-		return false;
-	if (bytes_per_s < QUEUE_BYTES_MIN * 1000 / longest_ms) {
+	if (longest_ms > 0 && bytes_per_s < QUEUE_BYTES_MIN * 1000 / longest_ms) {
 		health->traits |= NODE_TRAIT_LIGHT_TRAFFIC;
 		has_room = true;
 	}
-	for (uint32_t i = 1; has_room && i < membership_index_end(members); i++) {
+	for (uint32_t i = 1; i < membership_index_end(members); i++) {
 		const struct member *member = membership_at(members, i);
 		struct peer_link *link = sickness_link_to(cluster, dataplane, member);
 
-		if (link && (member->node.health.traits & NODE_TRAIT_LIGHT_TRAFFIC))
-			peer_path_accept_delay(&link->path);
+		if (link)
+			peer_path_set_idle(&link->path, has_room && (member->node.health.traits &
+								     NODE_TRAIT_LIGHT_TRAFFIC));
 	}
-	return true;
+	return has_slow_trial;
 }
 
 /* A dead flow makes the path lossy at both ends, although only one may have work for that flow. */

@@ -172,9 +172,18 @@ static bool has_met_queue(struct peer_path *path, uint32_t fastest_ms, bool has_
 	if (path->quick_ms == 0 || quick_ms < path->quick_ms ||
 	    path->slow_count == LONGER_WAY_TRIALS)
 		path->quick_ms = quick_ms;
-	path->delayed_ms = path->delayed_count > 0 ? MIN(path->delayed_ms, fastest_ms) : fastest_ms;
-	path->delayed_count = fastest_ms >= path->quick_ms ? path->delayed_count + 1 : 0;
 	return fastest_ms >= path->quick_ms;
+}
+
+static void note_delay(struct peer_path *path, uint32_t fastest_ms, bool is_slow)
+{
+	if (!is_slow) {
+		path->delayed_count -= path->delayed_count > 0;
+		return;
+	}
+	path->delayed_ms =
+		path->delayed_count > 0 ? (3 * path->delayed_ms + fastest_ms) / 4 : fastest_ms;
+	path->delayed_count = MIN(path->delayed_count + 1, 2 * LASTING_TRIALS);
 }
 
 uint32_t peer_path_lasting_delay_ms(const struct peer_path *path)
@@ -182,13 +191,14 @@ uint32_t peer_path_lasting_delay_ms(const struct peer_path *path)
 	return path->delayed_count >= LASTING_TRIALS ? path->delayed_ms : 0;
 }
 
-void peer_path_accept_delay(struct peer_path *path)
+void peer_path_set_idle(struct peer_path *path, bool is_idle)
 {
-	if (peer_path_lasting_delay_ms(path) == 0)
-		return;
-	path->quick_ms = with_jitter(path->delayed_ms);
-	path->delayed_count = 0;
-	peer_path_doubt(path);
+	const uint32_t delay_ms = is_idle ? peer_path_lasting_delay_ms(path) : 0;
+
+	if (delay_ms > 0 && path->idle_ms == 0)
+		peer_path_doubt(path);
+	/* Delays vary, but a far longer one may come from new traffic. */
+	path->idle_ms = delay_ms > 0 ? (uint16_t)MIN(2 * with_jitter(delay_ms), ROUTINE_MS) : 0;
 }
 
 static bool is_shape_lost(const struct peer_path *path, enum peer_shape shape, bool was_lost)
@@ -241,7 +251,7 @@ bool peer_path_conclude(struct peer_path *path, uint64_t now_ms)
 		PEER_TRIAL_MS + 2 * path->slowest_ms + UNANSWERED_MS * path->unanswered_count;
 	const uint32_t shapes = path->shapes;
 	uint32_t passed, fastest_ms = UINT32_MAX;
-	bool has_loss;
+	bool has_loss, is_slow;
 
 	if (shapes == 0 || now_ms < path->tried_ms + wait_ms)
 		return false;
@@ -254,7 +264,9 @@ bool peer_path_conclude(struct peer_path *path, uint64_t now_ms)
 		return false;
 	}
 	has_loss = shapes & ~passed & (BIT(PEER_SHAPE_TINY) | BIT(frame_in_use(path)));
-	if (has_met_queue(path, fastest_ms, has_loss)) {
+	is_slow = has_met_queue(path, fastest_ms, has_loss);
+	note_delay(path, fastest_ms, is_slow);
+	if (is_slow && fastest_ms >= path->idle_ms) {
 		/* Frame sizes are judged despite the delay, which may come from a tunnel with a
 		 * smaller MTU. Series of frames are spared at first, as any short queue drops them.
 		 */

@@ -4,7 +4,7 @@
  * A trial is a few PINGs of different shapes that leave together. Its losses count only if one is
  * answered without delay: the peer then runs, and no queue on the way is full, so any loss is a
  * fault of the path. A full link, a paused peer and a cut therefore make no path lossy. A delay
- * that stays under light traffic is no queue: see peer_path_accept_delay().
+ * that stays under light traffic is no queue: see peer_path_set_idle().
  *
  * If one shape keeps failing while a simpler one passes, the workers fall back to the simpler one
  * (transport_segment_cut.h), until the trials pass again. If the shape in use is often lost, the
@@ -85,6 +85,8 @@ struct peer_path {
 	bool is_lossy_alone;
 	/* The path has been lossy at some time. */
 	bool was_lossy;
+	/* A round trip below this limit excuses no loss, because the traffic is light. */
+	uint16_t idle_ms;
 	/* This has a bit for each enum peer_shape in the running test, and is 0 between tests. */
 	uint32_t shapes;
 	uint64_t tried_ms;
@@ -102,7 +104,7 @@ struct peer_path {
 	 */
 	uint32_t quick_ms;
 	uint32_t slowest_ms;
-	/* This many answered tests in a row were slow, and the fastest of them took this long. */
+	/* The count rises with each slow test and falls with a quick one. The time is their mean. */
 	uint32_t delayed_count;
 	uint32_t delayed_ms;
 	/* The last test that found a long queue began at this time, or never if it is 0. */
@@ -158,13 +160,11 @@ void peer_path_inherit_blame(struct peer_path *path);
 /* Marks the path as lossy, until its tests have passed for some seconds after the last call. */
 void peer_path_note_dead_flow(struct peer_path *path);
 
-/* Returns the least round trip of the last tests if all of them were slow, and otherwise 0. */
+/* Returns the mean round trip of the last tests if most of them were slow, and otherwise 0. */
 uint32_t peer_path_lasting_delay_ms(const struct peer_path *path);
 
-/* Takes a lasting delay for the length of the route, so that it excuses no loss. Call it if the
- * traffic is too light to cause that delay.
- */
-void peer_path_accept_delay(struct peer_path *path);
+/* Says whether the traffic is too light to cause the lasting delay, which then excuses no loss. */
+void peer_path_set_idle(struct peer_path *path, bool is_idle);
 
 /* Returns whether the tests of the last 'within_ms' have found a long queue. */
 static inline bool peer_path_was_full(const struct peer_path *path, uint64_t within_ms)

@@ -92,7 +92,11 @@ static enum copy_kind choose_kind(const struct replica_manager *manager,
 static bool needs_cold(const struct replica_manager *manager, const struct replica *replica,
 		       const struct manager_peer *peer)
 {
+	const struct peer_link *link =
+		dataplane_peer_link(manager->options.dataplane, peer->ipv4, peer->token_out);
+
 	return manager_data_reach(manager, peer) == PEER_SILENT ||
+	       (link && peer_flow_is_dead(&link->flow_test)) ||
 	       (node_is_stopping(gossip_self(manager->gossip)) &&
 		replica->giving.attempt > WARM_FAILURES_MAX);
 }

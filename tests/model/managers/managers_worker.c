@@ -342,6 +342,11 @@ struct peer_link *dataplane_peer_link(const struct dataplane *dataplane __rte_un
 	return NULL;
 }
 
+bool peer_flow_is_dead(const struct peer_flow_test *test __rte_unused)
+{
+	return false;
+}
+
 void dataplane_room(const struct dataplane *dataplane __rte_unused, uint32_t partition __rte_unused,
 		    struct room *room)
 {
