@@ -195,8 +195,6 @@ void peer_path_set_idle(struct peer_path *path, bool is_idle)
 {
 	const uint32_t delay_ms = is_idle ? peer_path_lasting_delay_ms(path) : 0;
 
-	if (delay_ms > 0 && path->idle_ms == 0)
-		peer_path_doubt(path);
 	/* Delays vary, but a far longer one may come from new traffic. */
 	path->idle_ms = delay_ms > 0 ? (uint16_t)MIN(2 * with_jitter(delay_ms), ROUTINE_MS) : 0;
 }

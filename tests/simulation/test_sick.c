@@ -154,10 +154,14 @@ static void one_end_of_a_dead_flow_gives_way(void)
 		     expect_one_end_to_give_way);
 }
 
-SCENE(a_stalled_worker_is_no_dead_flow, .copies = 1, .worker_count = 2)
+SCENE(a_stalled_worker_is_no_dead_flow, .copies = 1, .worker_count = 2, .faults = SIM_FAULT_STALL)
 {
 	sim_stall_worker(sim, 2, 1, 12 * SECOND_US);
-	sick_node_expect_calm(sim, 20 * SECOND_US);
+	sim_run_for(sim, 11 * SECOND_US, NULL);
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		CU_ASSERT_EQUAL(cluster_self(cluster_at(sim, i))->health.paths.symptoms[0],
+				PEER_SOUND);
+	sick_node_expect_calm(sim, 10 * SECOND_US);
 }
 
 /* Of two nodes neither can give way, so sim_check_outcomes() meets errors that last. */
@@ -250,7 +254,7 @@ SCENE(senders_fall_back_in_a_slower_tunnel, .copies = 2)
 	CU_ASSERT(is_only_problem(sim, "node-2 loses full-size frames"));
 }
 
-SCENE(an_hour_of_slight_loss_changes_nothing, .copies = 2, .worker_count = 2)
+SCENE(an_hour_of_slight_loss_changes_nothing, .copies = 2)
 {
 	sim->servers[2].sickness =
 		(struct sim_sickness){ .inbound_percent = 1, .outbound_percent = 1 };
