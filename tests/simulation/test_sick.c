@@ -154,14 +154,19 @@ static void one_end_of_a_dead_flow_gives_way(void)
 		     expect_one_end_to_give_way);
 }
 
-SCENE(a_stalled_worker_is_no_dead_flow, .copies = 1, .worker_count = 2, .faults = SIM_FAULT_STALL)
+static bool has_any_symptom(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (cluster_self(cluster_at(sim, i))->health.paths.symptoms[0] != PEER_SOUND)
+			return true;
+	}
+	return false;
+}
+
+SCENE(a_stalled_worker_is_no_dead_flow, .copies = 1, .worker_count = 2)
 {
 	sim_stall_worker(sim, 2, 1, 12 * SECOND_US);
-	sim_run_for(sim, 11 * SECOND_US, NULL);
-	for (uint32_t i = 0; i < sim->node_count; i++)
-		CU_ASSERT_EQUAL(cluster_self(cluster_at(sim, i))->health.paths.symptoms[0],
-				PEER_SOUND);
-	sick_node_expect_calm(sim, 10 * SECOND_US);
+	CU_ASSERT_FALSE(sim_run_for(sim, 20 * SECOND_US, has_any_symptom));
 }
 
 /* Of two nodes neither can give way, so sim_check_outcomes() meets errors that last. */
