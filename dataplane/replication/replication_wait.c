@@ -12,6 +12,7 @@
 #include "dataplane/core/request_local.h"
 #include "dataplane/core/request_reply.h"
 #include "dataplane/replication/replication_send.h"
+#include "dataplane/transport/transport_client_seal.h"
 #include "dataplane/transport/transport_long_datagram.h"
 #include "dataplane/transport/transport_lent_part.h"
 #include "dataplane/wire/wire_meta.h"
@@ -627,6 +628,7 @@ static bool send_held(struct core *core, const struct held_reply *held)
 		core_count(&core->counters, COUNT_PACKET_BUFFERS_FULL);
 		return false;
 	}
+	client_seal_prefetch_key(core, held->session_id);
 	rte_memcpy(rte_pktmbuf_mtod(mbuf, void *), held->frame, held->size);
 	if (unlikely(core->shared->local.is_ipv6))
 		packet_set_remote_ipv6(rte_pktmbuf_mtod(mbuf, uint8_t *), held->remote_ipv6);

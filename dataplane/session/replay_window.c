@@ -12,6 +12,7 @@
 
 #include "dataplane/wire/wire_format.h"
 #include "storage/counter.h"
+#include "storage/mapping.h"
 
 #define NONE UINT32_MAX
 #define NO_BLOCK 0u
@@ -86,14 +87,21 @@ static int allocate_windows(struct replay_table *table)
 static int allocate_pool(struct replay_pool *pool)
 {
 	const uint32_t bucket_count = rte_align32prevpow2(pool->count);
+	const size_t size = (pool->count + 1ul) * REPLAY_BLOCK_SIZE;
 
 	/* Not cleared here: memory is used only when a block is first taken. */
-	pool->slots = aligned_alloc(REPLAY_BLOCK_SIZE, (pool->count + 1ul) * REPLAY_BLOCK_SIZE);
+	pool->slots = aligned_alloc(REPLAY_BLOCK_SIZE, size);
 	pool->loans = calloc(pool->count + 1, sizeof(*pool->loans));
 	pool->buckets = calloc(bucket_count, sizeof(*pool->buckets));
 	pool->bucket_mask = bucket_count - 1;
 	if (!pool->slots || !pool->loans || !pool->buckets)
 		return -ENOMEM;
+	/* Many sessions touch more small pages than the TLB holds. The first pages stay small, so
+	 * that a node with few writes takes little memory.
+	 */
+	if (size > MAPPING_HUGE_PAGE_SIZE)
+		mapping_use_huge_pages((uint8_t *)pool->slots + MAPPING_HUGE_PAGE_SIZE,
+				       size - MAPPING_HUGE_PAGE_SIZE);
 	pool->loans[NO_BLOCK].tag = NONE;
 	return age_list_init(&pool->ages, pool->count + 1);
 }
@@ -524,6 +532,35 @@ enum replay_verdict replay_begin(struct replay_table *table, uint32_t session_id
 		     table->windows[index].group != sequence / REPLAY_BLOCK_SLOT_COUNT))
 		return prepare_and_begin(table, session_id, token, now_ms, dedup_slot);
 	return begin_in_block(table, &table->windows[index], dedup_slot);
+}
+
+/* Each loop reads what the one before it has fetched. A collision only fetches a wrong line. */
+void replay_prefetch(const struct replay_table *table, struct replay_hint *hints, uint32_t count)
+{
+	const struct replay_pool *pool = &table->pool;
+	struct replay_hint *hint, *end = hints + count;
+
+	for (hint = hints; hint < end; hint++) {
+		hint->window = *bucket_of(table, hint->token);
+		if (hint->window == NONE)
+			continue;
+		__builtin_prefetch(&table->windows[hint->window]);
+		__builtin_prefetch(block_bucket(pool, slot_tag(hint->window, hint->sequence)));
+	}
+	for (hint = hints; hint < end; hint++) {
+		const uint32_t group = hint->sequence / REPLAY_BLOCK_SLOT_COUNT;
+		uint32_t block;
+
+		if (hint->window == NONE)
+			continue;
+		block = table->windows[hint->window].block;
+		if (table->windows[hint->window].group != group) {
+			block = *block_bucket(pool, slot_tag(hint->window, hint->sequence));
+			__builtin_prefetch(&pool->ages.links[block]);
+		}
+		__builtin_prefetch(&pool->loans[block]);
+		__builtin_prefetch(slot_in(table, block, hint->sequence));
+	}
 }
 
 /* ---- replies ---- */

@@ -202,6 +202,16 @@ struct dedup_slot {
 enum replay_verdict replay_begin(struct replay_table *table, uint32_t session_id, uint64_t token,
 				 uint32_t sequence, uint64_t now_ms, struct dedup_slot *dedup_slot);
 
+/* This names a write that is about to begin. replay_prefetch() uses 'window' for itself. */
+struct replay_hint {
+	uint64_t token;
+	uint32_t sequence;
+	uint32_t window;
+};
+
+/* Fetches what replay_begin() will read for these writes. Their sessions need not be valid. */
+void replay_prefetch(const struct replay_table *table, struct replay_hint *hints, uint32_t count);
+
 /* Remembers what the write of 'dedup_slot' was answered: 'size' bytes of reply operations, copied. A
  * reply of over REPLAY_RING_SIZE / 2 is forgotten at once: its copies will get REPLAY_FORGOTTEN.
  */

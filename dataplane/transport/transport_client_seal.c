@@ -383,7 +383,6 @@ static void prefetch(const struct sealed_session *session, const struct packet_v
 	const uint32_t size =
 		RTE_MIN(PACKET_HEADERS_SIZE + 2u * view->payload_size, FRAME_AHEAD_SIZE);
 
-	rte_prefetch0(session);
 	seal_key_prefetch(key_of(session));
 	for (int at = -RTE_CACHE_LINE_SIZE; at < (int)size; at += RTE_CACHE_LINE_SIZE) {
 #ifdef RTE_ARCH_X86
@@ -412,6 +411,7 @@ void client_seal_decrypt(const struct core *core, struct packet_view *views,
 		    views[i].destination_port != own_port)
 			continue;
 		sessions[found] = session_of(core, &views[i]);
+		rte_prefetch0(sessions[found]);
 		sealed[found] = &views[i];
 		if (found < KEYS_AHEAD && sessions[found])
 			prefetch(sessions[found], &views[i]);
@@ -513,6 +513,16 @@ static const struct seal_key *key_for(const struct core *core, const uint8_t *da
 
 	return session && session->token == wire_get_u64(datagram + WIRE_AT_TOKEN) ? key_of(session)
 										   : NULL;
+}
+
+void client_seal_prefetch_key(const struct core *core, uint32_t session_id)
+{
+	const struct sealed_session *session = access_of(core) ? find(core, session_id) : NULL;
+
+	if (!session)
+		return;
+	rte_prefetch0(session);
+	seal_key_prefetch(key_of(session));
 }
 
 /* Returns the frame, after moving it forward in its buffer if encryption needs more room behind it.

@@ -73,6 +73,9 @@ bool client_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_vi
  */
 const struct user *client_seal_user(const struct core *core, const struct packet_view *view);
 
+/* Fetches the key for a reply that has waited, if this worker has such a session. */
+void client_seal_prefetch_key(const struct core *core, uint32_t session_id);
+
 /* Encrypts the frames in core->tx that are for encrypted sessions. The node must have users. */
 void client_seal_each_frame(struct core *core);
 

@@ -178,6 +178,29 @@ static __rte_noinline void drop(struct core *core, struct rte_mbuf *mbuf, enum d
 	core_drop(core, mbuf, reason);
 }
 
+/* With many sessions, each write misses the cache in its replay window. This lets the misses of a
+ * burst overlap. A decrypted datagram still has its token at the end.
+ */
+static void prefetch_windows(const struct core *core, const enum drop_reason *reasons,
+			     uint32_t count)
+{
+	struct replay_hint hints[PORT_BURST_MAX];
+	uint32_t found = 0;
+
+	for (uint32_t i = 0; i < count; i++) {
+		const struct packet_view *view = &core->views[i];
+
+		if (reasons[i] != DROP_NONE || view->kind != PACKET_KIND_CLIENT_OPENED)
+			continue;
+		hints[found].token =
+			wire_get_u64(view->payload + view->payload_size - WIRE_CLIENT_SEAL_GROWTH);
+		hints[found].sequence = wire_get_u32(view->payload + WIRE_AT_SEQUENCE);
+		found += view->payload[WIRE_HEADER_SIZE] != WIRE_GET;
+	}
+	if (found > 1)
+		replay_prefetch(core->replay, hints, found);
+}
+
 /* The views of the frames are in core->views. */
 static __rte_always_inline void process_parsed(struct core *core, struct rte_mbuf **mbufs,
 					       const enum drop_reason *reasons, uint32_t count)
@@ -185,8 +208,10 @@ static __rte_always_inline void process_parsed(struct core *core, struct rte_mbu
 	const uint32_t own_port = core->shared->local.port_base + core->index;
 	struct packet_view *view = core->views;
 
-	if (client_seal_is_on(core) && count > 0)
+	if (client_seal_is_on(core) && count > 0) {
 		client_seal_decrypt(core, core->views, reasons, count);
+		prefetch_windows(core, reasons, count);
+	}
 	for (size_t i = 0; i < count; i++, view++) {
 		if (unlikely(reasons[i] != DROP_NONE)) {
 			drop(core, mbufs[i], reasons[i]);
@@ -223,6 +248,7 @@ void core_process_burst(struct core *core, struct rte_mbuf **mbufs, uint32_t cou
 	for (size_t i = 0; i < count; i++, view++) {
 		if (i + PREFETCH_AHEAD < count)
 			rte_prefetch0(rte_pktmbuf_mtod(mbufs[i + PREFETCH_AHEAD], void *));
+		rte_mbuf_prefetch_part2(mbufs[i]);
 		reasons[i] = parse(core, mbufs[i], view);
 		if (likely(reasons[i] == DROP_NONE && view->kind == PACKET_KIND_DATAGRAM))
 			request_session_prefetch(core, view);
