@@ -146,6 +146,8 @@ struct proxy {
 	 * unanswered.
 	 */
 	uint32_t sequence_first;
+	/* Only the entries of 'by_sequence' from this number to 'sequence' can be in use. */
+	uint32_t sequence_scanned;
 	/* So many requests have no outcome yet. */
 	uint32_t open_count;
 	/* This is a moving average of the sizes of values in replies, in bytes. */

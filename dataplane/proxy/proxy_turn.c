@@ -68,12 +68,25 @@ static bool is_answer_due(const struct proxy_datagram *datagram, uint64_t now_ms
 	       datagram->is_unanswered && now_ms < datagram->sent_ms + REQUEST_LOCAL_REPEAT_MS;
 }
 
+/* Moves 'sequence_scanned' past the entries that have become free, and returns it. */
+static uint32_t first_to_scan(struct proxy *proxy)
+{
+	uint32_t first = proxy->sequence -
+			 RTE_MIN(proxy->sequence - proxy->sequence_scanned, SEQUENCE_BUCKETS - 1);
+
+	while (first != proxy->sequence && !proxy->by_sequence[first % SEQUENCE_BUCKETS])
+		first++;
+	proxy->sequence_scanned = first;
+	return first;
+}
+
 static void look_at_datagrams(struct proxy *proxy)
 {
+	const uint32_t end = proxy->sequence + 1;
 	uint64_t now_ms = proxy_now_ms(proxy);
 
-	for (uint32_t i = 0; i < SEQUENCE_BUCKETS; i++) {
-		struct proxy_datagram *datagram = proxy->by_sequence[i];
+	for (uint32_t i = first_to_scan(proxy); i != end; i++) {
+		struct proxy_datagram *datagram = proxy->by_sequence[i % SEQUENCE_BUCKETS];
 
 		if (!datagram || (!datagram->is_sent && !datagram->window))
 			continue;
