@@ -339,6 +339,19 @@ find_otherwise(const struct index *index, const struct key_ref *key, struct item
 		       find(rcu_dereference(index->view), key->digest.high));
 }
 
+/* Tries the key's likeliest entry first, which touches fewer cache lines than rte_hash does. */
+static struct item *find_one(const struct index_view *view, uint64_t digest)
+{
+	const struct index_buckets *buckets = &view->current->buckets;
+	struct item *item = NULL;
+
+	if (!view->previous && buckets->first)
+		item = index_buckets_guessed(buckets, digest, index_buckets_guess(buckets, digest));
+	NOTE_ITEM_FOUND(item);
+	item_prefetch(item);
+	return item ? item : find(view, digest);
+}
+
 static void find_all(const struct index_view *view, const struct key_ref *keys, uint32_t count,
 		     struct item **items)
 {
@@ -346,7 +359,7 @@ static void find_all(const struct index_view *view, const struct key_ref *keys, 
 
 	assert(count > 0 && count <= SHARD_BATCH_MAX);
 	if (count == 1) {
-		items[0] = find(view, keys[0].digest.low);
+		items[0] = find_one(view, keys[0].digest.low);
 		return;
 	}
 	for (uint32_t i = 0; i < count; i++)
