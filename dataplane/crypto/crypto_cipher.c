@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Implements the cipher with two libraries. intel-ipsec-mb works with keys that were expanded once.
- * OpenSSL has one context for each thread, and expands a key for each datagram.
+/* Implements the cipher with three libraries. intel-ipsec-mb and libsodium work with keys that were
+ * expanded once. OpenSSL has one context for each thread, and expands a key for each datagram. The
+ * client library is built with OpenSSL alone.
  */
 #include "dataplane/crypto/crypto_cipher.h"
 
@@ -14,6 +15,12 @@
 #define NO_COMPAT_IMB_API_053 /* the old names of its macros collide with OpenSSL's */
 #include <intel-ipsec-mb.h>
 #endif
+#ifdef GODWIT_HAS_SODIUM
+#include <sodium.h>
+#endif
+
+/* libsodium gets messages of up to this size. OpenSSL takes long to begin one, but is then faster. */
+#define SHORT_SIZE_MAX 1200u
 
 /* Bytes at the start of a key that a short message needs: the round keys, and the first powers of
  * the hash key.
@@ -23,6 +30,7 @@
 struct seal_cipher {
 	/* This is OpenSSL's cipher context, or NULL if intel-ipsec-mb is used instead. */
 	EVP_CIPHER_CTX *openssl;
+	bool uses_sodium;
 #ifdef GODWIT_HAS_IPSEC_MB
 	aes_gcm_pre_t expand;
 	aes_gcm_enc_dec_t encrypt;
@@ -37,9 +45,14 @@ struct seal_cipher {
 };
 
 struct seal_key {
+	union {
 #ifdef GODWIT_HAS_IPSEC_MB
-	_Alignas(64) struct gcm_key_data expanded;
+		_Alignas(64) struct gcm_key_data expanded;
 #endif
+#ifdef GODWIT_HAS_SODIUM
+		crypto_aead_aes256gcm_state sodium;
+#endif
+	};
 	_Alignas(64) uint8_t bytes[WIRE_SEAL_KEY_SIZE];
 };
 
@@ -80,6 +93,10 @@ struct seal_cipher *seal_cipher_create(enum seal_library library)
 
 	if (!cipher || (library == SEAL_FASTEST && choose_ipsec_mb(cipher)))
 		return cipher;
+#ifdef GODWIT_HAS_SODIUM
+	cipher->uses_sodium = library != SEAL_OPENSSL && sodium_init() >= 0 &&
+			      crypto_aead_aes256gcm_is_available();
+#endif
 	cipher->openssl = EVP_CIPHER_CTX_new();
 	if (cipher->openssl &&
 	    EVP_CipherInit_ex2(cipher->openssl, EVP_aes_256_gcm(), NULL, NULL, 1, NULL) == 1)
@@ -96,6 +113,19 @@ void seal_cipher_destroy(struct seal_cipher *cipher)
 	free(cipher);
 }
 
+const char *seal_library_name(enum seal_library library)
+{
+	struct seal_cipher *cipher = seal_cipher_create(library);
+	const char *name = "none";
+
+	if (cipher && cipher->openssl)
+		name = cipher->uses_sodium ? "libsodium" : "openssl";
+	else if (cipher)
+		name = "intel-ipsec-mb";
+	seal_cipher_destroy(cipher);
+	return name;
+}
+
 /* ---- keys ---- */
 
 struct seal_key *seal_key_init(void *memory, const struct seal_cipher *cipher,
@@ -108,9 +138,12 @@ struct seal_key *seal_key_init(void *memory, const struct seal_cipher *cipher,
 #ifdef GODWIT_HAS_IPSEC_MB
 	if (!cipher->openssl)
 		cipher->expand(bytes, &key->expanded);
-#else
-	(void)cipher;
 #endif
+#ifdef GODWIT_HAS_SODIUM
+	if (cipher->uses_sodium)
+		crypto_aead_aes256gcm_beforenm(&key->sodium, bytes);
+#endif
+	(void)cipher;
 	return key;
 }
 
@@ -204,6 +237,25 @@ static bool run_openssl(EVP_CIPHER_CTX *openssl, const struct seal_key *key,
 		EVP_CIPHER_CTX_ctrl(openssl, EVP_CTRL_AEAD_GET_TAG, WIRE_SEAL_TAG_SIZE, tag) == 1);
 }
 
+static __attribute__((noinline)) bool run_without_ipsec_mb(struct seal_cipher *cipher,
+							   const struct seal_key *key,
+							   const struct message *m, bool encrypts)
+{
+#ifdef GODWIT_HAS_SODIUM
+	if (cipher->uses_sodium && m->size <= SHORT_SIZE_MAX) {
+		if (encrypts)
+			return crypto_aead_aes256gcm_encrypt_detached_afternm(
+				       m->to, m->to + m->size, NULL, m->from, m->size,
+				       m->associated, m->associated_size, NULL, m->nonce,
+				       &key->sodium) == 0;
+		return crypto_aead_aes256gcm_decrypt_detached_afternm(
+			       m->to, NULL, m->from, m->size, m->from + m->size, m->associated,
+			       m->associated_size, m->nonce, &key->sodium) == 0;
+	}
+#endif
+	return run_openssl(cipher->openssl, key, m, 1, encrypts);
+}
+
 static inline bool encrypt_message(struct seal_cipher *cipher, const struct seal_key *key,
 				   struct message m)
 {
@@ -214,7 +266,7 @@ static inline bool encrypt_message(struct seal_cipher *cipher, const struct seal
 		return true;
 	}
 #endif
-	return run_openssl(cipher->openssl, key, (struct message[]){ m }, 1, true);
+	return run_without_ipsec_mb(cipher, key, (struct message[]){ m }, true);
 }
 
 static inline bool decrypt_message(struct seal_cipher *cipher, const struct seal_key *key,
@@ -229,7 +281,7 @@ static inline bool decrypt_message(struct seal_cipher *cipher, const struct seal
 		return CRYPTO_memcmp(tag, m.from + m.size, sizeof(tag)) == 0;
 	}
 #endif
-	return run_openssl(cipher->openssl, key, (struct message[]){ m }, 1, false);
+	return run_without_ipsec_mb(cipher, key, (struct message[]){ m }, false);
 }
 
 static inline struct message message_of(const struct wire_seal_context *context,

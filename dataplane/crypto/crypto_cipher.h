@@ -9,10 +9,15 @@
 
 /* Chooses the library that implements AES-256-GCM. All choices give the same bytes. */
 enum seal_library {
-	/* This is intel-ipsec-mb if the build has it and the CPU has AES-NI, otherwise OpenSSL. */
+	/* This is intel-ipsec-mb if the build has it and the CPU has AES-NI, otherwise the next. */
 	SEAL_FASTEST,
+	/* This is libsodium for short messages if it has AES for this CPU, otherwise OpenSSL. */
+	SEAL_SODIUM,
 	SEAL_OPENSSL,
 };
+
+/* Returns the name of the library that this choice gives for short messages on this machine. */
+const char *seal_library_name(enum seal_library library);
 
 /* Holds one thread's state for encrypting and decrypting. Other threads may only pass it to the
  * functions that make keys.

@@ -68,7 +68,7 @@ static bool opens(const struct end *end, const uint8_t *sealed, size_t size, uin
 	return seal_decrypt(end->cipher, end->key, &end->context, sealed, size, plain);
 }
 
-static void both_libraries_give_the_known_bytes(void)
+static void all_libraries_give_the_known_bytes(void)
 {
 	for (int library = SEAL_FASTEST; library <= SEAL_OPENSSL; library++) {
 		struct end end = begin((enum seal_library)library);
@@ -85,20 +85,28 @@ static void each_library_opens_what_the_other_has_sealed(void)
 {
 	static uint8_t plain[LARGEST_SIZE], sealed[LARGEST_SIZE + WIRE_SEAL_TAG_SIZE],
 		opened[LARGEST_SIZE];
-	const struct end ends[2] = { begin(SEAL_FASTEST), begin(SEAL_OPENSSL) };
+	const struct end ends[] = { begin(SEAL_FASTEST), begin(SEAL_SODIUM), begin(SEAL_OPENSSL) };
 
 	for (size_t i = 0; i < sizeof(plain); i++)
 		plain[i] = (uint8_t)(i * 7 + i / 256);
 	for (size_t size = 0; size <= LARGEST_SIZE; size += size < 1500 ? 1 : 467) {
-		for (int from = 0; from < 2; from++) {
+		for (int from = 0; from < 3; from++) {
 			memset(opened, 0, size);
 			CU_ASSERT(seals(&ends[from], plain, size, sealed));
-			CU_ASSERT(opens(&ends[!from], sealed, size, opened));
+			CU_ASSERT(opens(&ends[(from + 1) % 3], sealed, size, opened));
 			CU_ASSERT(memcmp(opened, plain, size) == 0);
 		}
 	}
-	finish(&ends[0]);
-	finish(&ends[1]);
+	for (int i = 0; i < 3; i++)
+		finish(&ends[i]);
+}
+
+static void libsodium_is_used_wherever_it_has_aes(void)
+{
+	const bool has_aes = sodium_init() >= 0 && crypto_aead_aes256gcm_is_available();
+
+	CU_ASSERT_STRING_EQUAL(seal_library_name(SEAL_SODIUM), has_aes ? "libsodium" : "openssl");
+	CU_ASSERT_STRING_EQUAL(seal_library_name(SEAL_OPENSSL), "openssl");
 }
 
 static void check_each_bit(const struct end *end, const uint8_t *sealed, uint8_t *changed,
@@ -169,10 +177,10 @@ static void plain_free(void *bytes, const char *file, int line)
 
 static void a_text_may_lie_in_two_places(void)
 {
-	for (size_t i = 0; i < 2 * (TEXT_SIZE - 1); i++) {
-		const struct end end = begin((enum seal_library)(i % 2));
+	for (size_t i = 0; i < 3 * (TEXT_SIZE - 1); i++) {
+		const struct end end = begin((enum seal_library)(i % 3));
 		uint8_t plain[] = TEXT, sealed[TEXT_SIZE + WIRE_SEAL_TAG_SIZE];
-		const size_t cut = 1 + i / 2;
+		const size_t cut = 1 + i / 3;
 		const struct seal_halves text = { { plain, plain + cut },
 						  { cut, TEXT_SIZE - cut },
 						  sealed };
@@ -191,7 +199,8 @@ static void a_text_may_lie_in_two_places(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(both_libraries_give_the_known_bytes),
+		UNIT_TEST(all_libraries_give_the_known_bytes),
+		UNIT_TEST(libsodium_is_used_wherever_it_has_aes),
 		UNIT_TEST(each_library_opens_what_the_other_has_sealed),
 		UNIT_TEST(a_changed_bit_is_refused_and_nothing_is_allocated),
 		UNIT_TEST(a_stamp_is_fresh_for_less_than_four_seconds),
