@@ -335,7 +335,10 @@ static size_t parse_chunks(struct http_request *request, const char *bytes, size
 		return 0;
 	}
 	request->expected = bytes[0] == '\r' ? '\n' : '\0';
-	return parse(request, bytes, 1);
+	/* Extensions mean nothing here. The parser gets none, because llhttp refuses their blanks. */
+	if (bytes[0] == ';' || bytes[0] == '\r')
+		request->is_in_extension = bytes[0] == ';' && !request->is_in_trailer;
+	return request->is_in_extension ? 1 : parse(request, bytes, 1);
 }
 
 /* ---- the request ---- */

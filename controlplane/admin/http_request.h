@@ -48,6 +48,7 @@ struct http_request {
 	uint32_t chunk_gap_size;
 	/* The next byte outside a chunk's data must be this one, unless it is 0. */
 	char expected;
+	bool is_in_extension;
 	bool is_in_trailer;
 };
 

@@ -151,8 +151,9 @@ static uint8_t meaning_of_too_large(uint8_t opcode)
 {
 	if (opcode == WIRE_GET || opcode == WIRE_GET_AND_TOUCH)
 		return PROXY_STATUS_IN_PARTS;
-	return opcode == WIRE_APPEND || opcode == WIRE_PREPEND ? PROXY_STATUS_OUTGROWN
-							       : WIRE_TOO_LARGE;
+	if (opcode == WIRE_APPEND || opcode == WIRE_PREPEND)
+		return PROXY_STATUS_OUTGROWN;
+	return WIRE_TOO_LARGE;
 }
 
 /* Whether a read may have got TOO_LARGE only because other values had filled the reply. */

@@ -439,7 +439,11 @@ bool resp_sandbox_run(struct resp_sandbox *sandbox, lua_CFunction function, void
 	sandbox->overrun_ns = 0;
 	sandbox->is_heavy = false;
 	if (!sandbox->lua) {
+#if LUA_VERSION_NUM >= 505
+		sandbox->lua = lua_newstate(allocate, sandbox, luaL_makeseed(NULL));
+#else
 		sandbox->lua = lua_newstate(allocate, sandbox);
+#endif
 		if (sandbox->lua && protect(sandbox->lua, furnish) != LUA_OK)
 			resp_sandbox_reset(sandbox);
 	}

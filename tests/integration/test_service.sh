@@ -151,10 +151,14 @@ test_a_system_with_dnf_gets_its_own_names() {
 	fake dnf 'echo "$*" >>calls'
 	as_user scripts/install-deps >"$WORK/output"
 	expect_equal "calls" "$(cat "$WORK/clone/calls")" "-q install -y lua-devel"
+	fake rpm false
+	fake dnf '[ "$4" != intel-ipsec-mb-devel ]'
+	expect_equal "exit code without the fastest cipher" "$(code_of as_user scripts/install-deps)" 0
+	expect_match "note" "$(cat "$WORK/output")" 'encrypted by libsodium'
 	fake dnf 'exit 1'
 	expect_equal "exit code" "$(code_of as_user scripts/install-deps)" 1
 	expect_match "hint" "$(cat "$WORK/output")" 'CRB and EPEL'
-	printf 'Name: Lua\nDescription: Lua\nVersion: 5.4.6\n' >"$WORK/fakes/lua.pc"
+	printf 'Name: Lua\nDescription: Lua\nVersion: 5.5.0\n' >"$WORK/fakes/lua.pc"
 	expect_equal "Lua's name" "$(as_user env PKG_CONFIG_LIBDIR="$WORK/fakes" make -s --eval 'name:; @echo $(PKG_LUA)' name)" lua
 }
 

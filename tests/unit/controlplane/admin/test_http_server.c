@@ -193,7 +193,7 @@ static void chunks_and_heads_have_limits(void)
 	client = client_with(PUT_CHUNKS "1\r\na\r\n1869f\r\n", VALUE_SIZE - 1);
 	say(client, "\r\n0\r\nAuthorization: none\r\n\r\n");
 	CU_ASSERT(hears(client, "got 100000."));
-	say(client, PUT_CHUNKS "3;x=y\r\n\n\r\r\r\n0\r\nNote: 1\n\n");
+	say(client, PUT_CHUNKS "3 ; x = y \r\n\n\r\r\r\n0;z\r\nNote: 1\n\n");
 	CU_ASSERT(hears(client, "got 3."));
 	CU_ASSERT(hears(client_with(PUT_CHUNKS "ffffff\r\n", VALUE_SIZE + 1), " 413 "));
 	CU_ASSERT(hears(client_with(PUT_CHUNKS "0\r\nLong: ", 83000), " 400 "));
