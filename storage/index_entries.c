@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Finds two sizes in a struct rte_hash, and changes them. */
+/* Finds two sizes in a struct rte_hash, changes them, and tries whether the table still works. */
 #include "storage/index_entries.h"
 
-#include <rte_version.h>
 #include <string.h>
 
 #include "storage/key.h"
@@ -37,43 +36,24 @@ static int compare_entries(const void *a, const void *b, size_t size)
 	return !index_entry_fits(x, y) || x == 0 || y == 0;
 }
 
-/* A key that is added for a moment. Its data differs from its digest. */
-struct probe {
-	struct index_key key;
-	int32_t position;
-};
-
-static bool add_probe(struct rte_hash *hash, struct probe *probe, uint64_t number)
-{
-	uint64_t entry = number << INDEX_ENTRY_ITEM_BITS;
-	hash_sig_t signature = key_digest_signature(entry | number);
-
-	probe->key = (struct index_key){ entry, entry | number };
-	rte_hash_add_key_with_hash_data(hash, &probe->key.digest, signature, (void *)entry);
-	probe->position = rte_hash_lookup_with_hash(hash, &probe->key.digest, signature);
-	return probe->position >= 0;
-}
-
-static void remove_probe(struct rte_hash *hash, const struct probe *probe)
-{
-	rte_hash_del_key_with_hash(hash, &probe->key.digest,
-				   key_digest_signature(probe->key.digest));
-	rte_hash_free_key_with_position(hash, probe->position);
-}
-
-/* Where the store of keys begins, if each key has its data before it. */
+/* Returns where the store of keys begins, if each key has its data before it. It adds a key for a moment. */
 static uint64_t *find_store(struct rte_hash *hash)
 {
+	const struct index_key probe = index_key_of(UINT64_C(1) << INDEX_ENTRY_ITEM_BITS);
+	const hash_sig_t signature = key_digest_signature(probe.digest);
 	struct index_key *store = NULL;
-	struct probe probe;
+	int32_t position;
 	void *key;
 
-	if (!add_probe(hash, &probe, 1))
+	rte_hash_add_key_with_hash_data(hash, &probe.digest, signature, (void *)probe.entry);
+	position = rte_hash_lookup_with_hash(hash, &probe.digest, signature);
+	if (position < 0)
 		return NULL;
-	if (rte_hash_get_key_with_position(hash, probe.position, &key) == 0 &&
-	    entry_before(key) == probe.key.entry)
-		store = (struct index_key *)((uint64_t *)key - 1) - (probe.position + 1);
-	remove_probe(hash, &probe);
+	if (rte_hash_get_key_with_position(hash, position, &key) == 0 &&
+	    entry_before(key) == probe.entry)
+		store = (struct index_key *)((uint64_t *)key - 1) - (position + 1);
+	rte_hash_del_key_with_hash(hash, &probe.digest, signature);
+	rte_hash_free_key_with_position(hash, position);
 	return (uint64_t *)store;
 }
 
@@ -96,26 +76,83 @@ static bool find_layout(struct layout *layout, struct rte_hash *hash,
 	return layout->key_size && layout->entry_size;
 }
 
-/* Whether a new key writes its data to its entry, and leaves the next one alone. */
-static bool is_packed(struct rte_hash *hash, const uint64_t *entries)
-{
-	struct probe probe;
-	bool is_right;
+/* ---- the trial of a packed table ---- */
 
-	if (!add_probe(hash, &probe, 2))
-		return false;
-	is_right = entries[probe.position] == probe.key.entry &&
-		   entries[probe.position + 1] != probe.key.digest;
-	remove_probe(hash, &probe);
-	return is_right;
+/* All keys but the first have one signature, and fill both of its buckets. In a small table they
+ * push the first key out of its bucket.
+ */
+#define TRIAL_KEYS 17u
+
+struct trial {
+	struct index_key keys[TRIAL_KEYS];
+	const void *digests[TRIAL_KEYS];
+	hash_sig_t signatures[TRIAL_KEYS];
+	int32_t positions[TRIAL_KEYS];
+};
+
+/* Adds the keys as index_table_add() does. rte_hash must clear each key's entry, and leave its neighbours alone. */
+static bool adds_keys(struct trial *trial, struct rte_hash *hash, uint64_t *entries)
+{
+	for (uint64_t i = 0; i < TRIAL_KEYS; i++) {
+		int32_t position;
+
+		trial->signatures[i] = i == 0 ? 0x20001 : 0x10001;
+		trial->keys[i] =
+			index_key_of((i + 1) << INDEX_ENTRY_ITEM_BITS | trial->signatures[i]);
+		trial->digests[i] = &trial->keys[i].digest;
+		position =
+			rte_hash_add_key_with_hash(hash, trial->digests[i], trial->signatures[i]);
+		if (position < 0 || entries[position] != 0 ||
+		    entries[position + 1] == trial->keys[i].digest)
+			return false;
+		entries[position] = trial->keys[i].entry;
+		trial->positions[i] = position;
+	}
+	return true;
 }
 
-/* The probes in this file find a changed layout, but no changed behaviour. Add a release here only after all tests have passed with it. */
-static bool is_dpdk_tested(void)
+/* Whether single and bulk lookups return the entries of the keys from 'first' on, and miss the others. */
+static bool finds_keys(struct trial *trial, const struct rte_hash *hash, uint32_t first)
 {
-	unsigned year = rte_version_year();
+	void *found[TRIAL_KEYS] = { NULL };
+	uint64_t hits;
 
-	return rte_version_month() == 11 && (year == 22 || year == 24);
+	rte_hash_lookup_with_hash_bulk_data(hash, trial->digests, trial->signatures, TRIAL_KEYS,
+					    &hits, found);
+	for (uint32_t i = 0; i < TRIAL_KEYS; i++) {
+		void *entry = NULL;
+
+		rte_hash_lookup_with_hash_data(hash, trial->digests[i], trial->signatures[i],
+					       &entry);
+		if (entry != found[i] || (uintptr_t)entry != (i < first ? 0 : trial->keys[i].entry))
+			return false;
+	}
+	return true;
+}
+
+/* Tries each operation that the index uses on a packed table. A deleted key must keep its entry and
+ * its position, because readers may still be there. After a success the table is empty again.
+ */
+static bool passes_trial(struct rte_hash *hash, uint64_t *entries)
+{
+	struct trial trial;
+
+	memset(entries, 0, 2 * INDEX_ENTRY_RESERVED_SIZE); /* The key of find_store() was there. */
+	if (!adds_keys(&trial, hash, entries))
+		return false;
+	for (uint32_t i = 0; i < TRIAL_KEYS; i++) {
+		const int32_t position = trial.positions[i];
+
+		if (!finds_keys(&trial, hash, i) ||
+		    rte_hash_del_key_with_hash(hash, trial.digests[i], trial.signatures[i]) !=
+			    position ||
+		    entries[position] != trial.keys[i].entry ||
+		    rte_hash_count(hash) != (int32_t)(TRIAL_KEYS - i))
+			return false;
+		rte_hash_free_key_with_position(hash, position);
+		entries[position] = 0;
+	}
+	return rte_hash_count(hash) == 0;
 }
 
 uint64_t *index_entries_pack(struct rte_hash *hash, const struct rte_hash_parameters *params,
@@ -124,17 +161,17 @@ uint64_t *index_entries_pack(struct rte_hash *hash, const struct rte_hash_parame
 	struct layout layout;
 
 	rte_hash_set_cmp_func(hash, compare_digests);
-	if (!is_dpdk_tested() ||
-	    !index_memory_has(memory, hash, INDEX_HASH_WORDS * sizeof(uint64_t)) ||
+	if (!index_memory_has(memory, hash, INDEX_HASH_WORDS * sizeof(uint64_t)) ||
 	    !find_layout(&layout, hash, params))
 		return NULL;
 	*layout.key_size = 0;
 	*layout.entry_size = sizeof(uint64_t);
 	rte_hash_set_cmp_func(hash, compare_entries);
-	if (is_packed(hash, layout.store + 1))
+	if (passes_trial(hash, layout.store + 1))
 		return layout.store + 1;
 	*layout.key_size = params->key_len;
 	*layout.entry_size = INDEX_ENTRY_RESERVED_SIZE;
 	rte_hash_set_cmp_func(hash, compare_digests);
+	rte_hash_reset(hash);
 	return NULL;
 }

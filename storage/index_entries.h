@@ -68,7 +68,7 @@ static inline struct index_key index_key_of(uint64_t digest)
  * afterwards that its keys have no bytes and that its positions are a word apart. Both numbers are its own affair: they are looked
  * for, and keys are added for a moment to see that it obeys.
  *
- * Returns the entries by position; the second half of what is reserved stays unused. NULL with an untested release of DPDK, or when
+ * Returns the entries by position; the second half of what is reserved stays unused. NULL when
  * anything is not as expected: then the hash keeps whole digests as keys, and works as well. 'params' are those of its creation; it lies in 'memory'.
  */
 uint64_t *index_entries_pack(struct rte_hash *hash, const struct rte_hash_parameters *params,

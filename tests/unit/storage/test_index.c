@@ -5,7 +5,6 @@
 #include "storage/index.h"
 
 #include <dlfcn.h>
-#include <rte_version.h>
 #include <errno.h>
 #include <rte_malloc.h>
 #include <rte_ring.h>
@@ -583,20 +582,30 @@ static void keys_that_a_table_cannot_tell_apart_are_both_stored(void)
 
 /* ---- an rte_hash that is not as index_entries_pack() expects ---- */
 
-/* It does not take the first probe, which finds its layout, or the second one, which checks the packing. 0 = it takes both. */
-static uint64_t refused_probe;
+static enum { AS_EXPECTED, HIDES_LAYOUT, WRITES_KEYS, MISPLACES } deviation;
 
-/* Comes before DPDK's function. */
+#define OF_DPDK(name) ((__typeof__(name) *)dlsym(RTLD_NEXT, #name))
+
+/* These two come before DPDK's functions. Only packed tables add keys without data. */
+int32_t rte_hash_add_key_with_hash(const struct rte_hash *hash, const void *key,
+				   hash_sig_t signature)
+{
+	const int32_t position = OF_DPDK(rte_hash_add_key_with_hash)(hash, key, signature);
+	void *stored = NULL;
+
+	if (deviation == WRITES_KEYS)
+		rte_hash_get_key_with_position(hash, position, &stored);
+	if (stored)
+		memcpy(stored, key, sizeof(uint64_t));
+	return position + (deviation == MISPLACES);
+}
+
 int rte_hash_add_key_with_hash_data(const struct rte_hash *hash, const void *key,
 				    hash_sig_t signature, void *data)
 {
-	static __typeof__(rte_hash_add_key_with_hash_data) *add;
-
-	if (refused_probe != 0 && (uintptr_t)data == refused_probe << INDEX_ENTRY_ITEM_BITS)
+	if (deviation == HIDES_LAYOUT && index_entry_item((uintptr_t)data) == index_entry_item(1))
 		return -EINVAL;
-	if (!add)
-		*(void **)&add = dlsym(RTLD_NEXT, "rte_hash_add_key_with_hash_data");
-	return add(hash, key, signature, data);
+	return OF_DPDK(rte_hash_add_key_with_hash_data)(hash, key, signature, data);
 }
 
 static bool tables_are_packed(void)
@@ -626,7 +635,7 @@ static void tables_that_cannot_be_packed_work_as_well(void)
 {
 	CU_ASSERT(tables_are_packed());
 	CU_ASSERT_FALSE(index_says_plain());
-	for (refused_probe = 2; refused_probe > 0; refused_probe--) {
+	for (deviation = MISPLACES; deviation != AS_EXPECTED; deviation--) {
 		CU_ASSERT_FALSE(tables_are_packed());
 		CU_ASSERT(index_says_plain());
 		entries_are_found_replaced_and_removed();
@@ -635,33 +644,6 @@ static void tables_that_cannot_be_packed_work_as_well(void)
 		a_full_table_refuses_and_recovers();
 		growth_moves_keys_that_collide();
 		keys_that_a_table_cannot_tell_apart_are_both_stored();
-	}
-}
-
-static unsigned dpdk_year = RTE_VER_YEAR, dpdk_month = RTE_VER_MONTH;
-
-/* These two replace DPDK's functions. */
-unsigned rte_version_year(void)
-{
-	return dpdk_year;
-}
-
-unsigned rte_version_month(void)
-{
-	return dpdk_month;
-}
-
-static void only_tested_releases_of_dpdk_get_packed_tables(void)
-{
-	static const unsigned releases[][3] = {
-		{ 23, 3, false }, { 23, 11, false }, { 25, 11, false }, { 24, 11, true }, { 22, 11, true },
-	};
-
-	for (size_t i = 0; i < RTE_DIM(releases); i++) {
-		dpdk_year = releases[i][0];
-		dpdk_month = releases[i][1];
-		CU_ASSERT_EQUAL(tables_are_packed(), releases[i][2]);
-		CU_ASSERT_EQUAL(index_says_plain(), !releases[i][2]);
 	}
 }
 
@@ -682,7 +664,6 @@ int main(void)
 		UNIT_TEST(growth_moves_keys_that_collide),
 		UNIT_TEST(keys_that_a_table_cannot_tell_apart_are_both_stored),
 		UNIT_TEST(tables_that_cannot_be_packed_work_as_well),
-		UNIT_TEST(only_tested_releases_of_dpdk_get_packed_tables),
 		{ NULL, NULL },
 	};
 

@@ -3,7 +3,8 @@
  * grace periods and builds tables.
  */
 #include <pthread.h>
-#include <rte_version.h>
+#include <dlfcn.h>
+#include <rte_hash.h>
 
 #include "storage/grace_thread.h"
 #include "storage/partition_export.h"
@@ -328,20 +329,19 @@ static void the_scan_of_a_move_sees_each_key_once(void)
 	run(export_for_ever);
 }
 
-static unsigned dpdk_year = RTE_VER_YEAR;
+static bool fails_trial;
 
-/* Replaces DPDK's function. */
-unsigned rte_version_year(void)
+/* Comes before DPDK's function, which the trial of a packed table calls. */
+int32_t rte_hash_count(const struct rte_hash *hash)
 {
-	return dpdk_year;
+	return fails_trial ? -1 : ((__typeof__(rte_hash_count) *)dlsym(RTLD_NEXT, __func__))(hash);
 }
 
-/* With an untested release of DPDK, the entries of the index are not packed. */
 static void a_scanning_reader_sees_each_key_once_in_plain_tables(void)
 {
-	dpdk_year = 99;
+	fails_trial = true;
 	run(scan_for_ever);
-	dpdk_year = RTE_VER_YEAR;
+	fails_trial = false;
 }
 
 int main(void)
