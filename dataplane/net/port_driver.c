@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static bool is_loaded(const char *plugin)
 {
@@ -20,13 +21,22 @@ static bool is_loaded(const char *plugin)
 	return handle != NULL;
 }
 
-/* Appends the name of the plugin's Debian package. For example, "net_af_packet" is in
- * librte-net-af-packet23.
+bool port_driver_has_packages(void)
+{
+	return access("/usr/bin/apt-get", X_OK) == 0;
+}
+
+/* Appends the name of the plugin's Debian package, or elsewhere its own. For example,
+ * "net_af_packet" is in librte-net-af-packet23.
  */
 static void add_package(const char *plugin, char *packages, size_t size)
 {
 	size_t used = strlen(packages);
 
+	if (!port_driver_has_packages()) {
+		snprintf(packages + used, size - used, " %s", plugin);
+		return;
+	}
 	snprintf(packages + used, size - used, " librte-%s%d", plugin, PORT_DRIVER_ABI);
 	for (char *at = packages + used; *at; at++) {
 		if (*at == '_')

@@ -6,6 +6,7 @@
 #define DATAPLANE_NET_PORT_DRIVER_H
 
 #include <rte_version.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "dataplane/net/port_options.h"
@@ -15,7 +16,14 @@
  */
 #define PORT_DRIVER_ABI (RTE_VER_YEAR + (RTE_VER_MONTH >= 11))
 
-/* Writes to 'packages', and returns, the Debian packages of the plugins that a port of 'kind' needs
+/* Whether each driver has a package, as on Debian and Ubuntu. Fedora and RHEL have one package, which
+ * leaves some drivers out.
+ */
+bool port_driver_has_packages(void);
+#define PORT_DRIVER_ADVICE                                                                         \
+	"install a build of DPDK with more drivers, or use a port of the kind socket or af_packet"
+
+/* Writes to 'packages', and returns, the packages or names of the plugins that a port of 'kind' needs
  * and that are not loaded, with a space before each. Use it only to explain a failure, because a
  * statically linked DPDK has no plugins.
  */

@@ -32,6 +32,9 @@ int port_setup_check_drivers(const struct port_opening *o)
 
 	if (port_driver_missing(o->port->kind, packages, sizeof(packages))[0] == '\0')
 		return 0;
+	if (!port_driver_has_packages())
+		return failure_set(o->failure, -ENODEV,
+				   "this system's DPDK lacks%s: " PORT_DRIVER_ADVICE, packages);
 	return failure_set(
 		o->failure, -ENODEV,
 		"DPDK's drivers for this port are not installed: run 'apt-get install%s'",

@@ -178,6 +178,9 @@ test_a_driver_that_is_not_installed_is_named() {
 	expect_equal "exit code" "$(code_of in_net a sh -c 'mount -t tmpfs none "$1" && shift && exec "$@"' sh \
 		"$plugins" "$GODWITD" "${NODE_DEFAULTS[@]}")" 1
 	expect_match "message" "$(cat "$WORK/output")" "apt-get install librte-bus-vdev[0-9]+ librte-mempool-ring[0-9]+ librte-net-tap[0-9]+"
+	expect_equal "exit code without apt" "$(code_of in_net a sh -c 'mount -t tmpfs none "$1" && mount --bind /dev/null /usr/bin/apt-get && shift && exec "$@"' sh \
+		"$plugins" "$GODWITD" "${NODE_DEFAULTS[@]}")" 1
+	expect_match "message" "$(cat "$WORK/output")" "DPDK lacks bus_vdev mempool_ring net_tap: install a build"
 }
 
 # What the messages say, followed one after the other.
