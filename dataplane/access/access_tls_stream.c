@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Runs TLS on a client's socket. OpenSSL reaches the socket through a BIO of this file, so that a
- * command costs one recv() and one send(), as it does in clear.
+ * command costs one recv() and one send(), as it does in clear. The caller can also make these calls
+ * itself, together with those for other sockets.
  */
 #include "dataplane/access/access_tls_stream.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -14,6 +16,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 
 /* One tls_stream_read() calls recv() at most this often, each time for up to one TLS record's size.
@@ -22,6 +25,11 @@
 /* Bytes of a stream without its buffers, and what a client's certificate adds. */
 #define STATE_SIZE (16u << 10)
 #define CERTIFICATE_SIZE (8u << 10)
+/* Encryption adds at most so many bytes to a short text. OpenSSL's configuration can pad a record to
+ * its full size.
+ */
+#define GROWTH_MAX SSL3_RT_MAX_PACKET_SIZE
+#define SEND_FLAGS (MSG_NOSIGNAL | MSG_DONTWAIT)
 
 struct tls_stream {
 	SSL *ssl;
@@ -39,9 +47,23 @@ struct tls_stream {
 	bool has_more;
 	/* OpenSSL has to send something before it reads on. */
 	bool read_awaits_write;
+	/* The caller has received these bytes, and OpenSSL has yet to take them. */
+	const uint8_t *given;
+	size_t given_size;
+	/* During tls_stream_encrypt(), records go to this buffer instead of the socket. */
+	uint8_t *records;
+	size_t records_room;
+	/* The caller holds so many bytes of records. Nothing else may be sent before them. */
+	size_t unsent_size;
 };
 
 /* ---- the socket ---- */
+
+static ssize_t fail_with(int error)
+{
+	errno = error;
+	return -1;
+}
 
 /* Reads from the socket for OpenSSL. It reports the end of the input as "try again", or OpenSSL
  * would refuse to send the replies that the client still waits for.
@@ -52,6 +74,14 @@ static int receive_bytes(BIO *bio, char *bytes, int size)
 	ssize_t count;
 
 	BIO_clear_retry_flags(bio);
+	if (stream->given_size > 0) {
+		const size_t taken = MIN(stream->given_size, (size_t)size);
+
+		memcpy(bytes, stream->given, taken);
+		stream->given += taken;
+		stream->given_size -= taken;
+		return (int)taken;
+	}
 	if (stream->is_open && (stream->is_drained || stream->receives_left == 0)) {
 		BIO_set_retry_read(bio);
 		return -1;
@@ -68,10 +98,19 @@ static int receive_bytes(BIO *bio, char *bytes, int size)
 
 static int send_bytes(BIO *bio, const char *bytes, int size)
 {
-	const struct tls_stream *stream = BIO_get_data(bio);
-	ssize_t count = send(stream->fd, bytes, (size_t)size, MSG_NOSIGNAL | MSG_DONTWAIT);
+	struct tls_stream *stream = BIO_get_data(bio);
+	ssize_t count;
 
 	BIO_clear_retry_flags(bio);
+	if (stream->records) {
+		if (stream->unsent_size + (size_t)size > stream->records_room)
+			return -1;
+		memcpy(stream->records + stream->unsent_size, bytes, (size_t)size);
+		stream->unsent_size += (size_t)size;
+		return size;
+	}
+	count = stream->unsent_size > 0 ? fail_with(EAGAIN)
+					: send(stream->fd, bytes, (size_t)size, SEND_FLAGS);
 	if (count < 0 && errno == EAGAIN)
 		BIO_set_retry_write(bio);
 	return (int)count;
@@ -178,12 +217,6 @@ int tls_stream_shake(struct tls_stream *stream, const char **failure)
 
 /* ---- bytes ---- */
 
-static ssize_t fail_with(int error)
-{
-	errno = error;
-	return -1;
-}
-
 /* Empties OpenSSL's queue of errors, as SSL_get_error() requires. Looking first is much cheaper. */
 static void forget_errors(void)
 {
@@ -191,21 +224,43 @@ static void forget_errors(void)
 		ERR_clear_error();
 }
 
+/* A batched read empties the queue of errors only when it fails, so a broken record shows as
+ * SSL_ERROR_SYSCALL. The read cannot pause for TLS's own answers, because the given bytes do not last.
+ */
+static int error_of_batched_read(const struct tls_stream *stream)
+{
+	int error;
+
+	forget_errors();
+	error = SSL_get_error(stream->ssl, 0);
+	return error == SSL_ERROR_WANT_WRITE ? SSL_ERROR_SSL : error;
+}
+
 /* Decrypts records until 'bytes' is full or none is left. Returns SSL_get_error() of the last
  * attempt.
  */
 static int read_records(struct tls_stream *stream, uint8_t *bytes, size_t size, size_t *done)
 {
-	while (*done < size) {
-		size_t count;
+	const bool is_batched = stream->given_size > 0;
+	size_t count;
 
-		if (stream->is_drained && !SSL_has_pending(stream->ssl))
+	if (!is_batched)
+		forget_errors();
+	for (; *done < size; *done += count) {
+		if (stream->is_drained && stream->given_size == 0 && !SSL_has_pending(stream->ssl))
 			return SSL_ERROR_WANT_READ;
 		if (!SSL_read_ex(stream->ssl, bytes + *done, size - *done, &count))
-			return SSL_get_error(stream->ssl, 0);
-		*done += count;
+			return is_batched ? error_of_batched_read(stream)
+					  : SSL_get_error(stream->ssl, 0);
 	}
 	return SSL_ERROR_NONE;
+}
+
+void tls_stream_give(struct tls_stream *stream, const uint8_t *bytes, size_t size, bool is_drained)
+{
+	stream->given = bytes;
+	stream->given_size = size;
+	stream->is_drained = is_drained;
 }
 
 ssize_t tls_stream_read(struct tls_stream *stream, void *bytes, size_t size)
@@ -218,12 +273,12 @@ ssize_t tls_stream_read(struct tls_stream *stream, void *bytes, size_t size)
 		return 0;
 	stream->receives_left = RECEIVES_MAX;
 	stream->key_updates = 0;
-	stream->is_drained = false;
-	forget_errors();
+	stream->is_drained &= stream->given_size > 0;
 	error = read_records(stream, bytes, size, &done);
 	stream->has_ended |= error == SSL_ERROR_ZERO_RETURN;
 	stream->read_awaits_write = error == SSL_ERROR_WANT_WRITE;
 	if (error == SSL_ERROR_SSL || error == SSL_ERROR_SYSCALL ||
+	    (stream->given_size > 0 && !stream->has_ended) ||
 	    stream->key_updates > TLS_STREAM_KEY_UPDATES_MAX) {
 		stream->is_open = false;
 		return fail_with(EPROTO);
@@ -235,22 +290,58 @@ ssize_t tls_stream_read(struct tls_stream *stream, void *bytes, size_t size)
 	return done > 0 ? (ssize_t)done : fail_with(EAGAIN);
 }
 
-ssize_t tls_stream_write(struct tls_stream *stream, const void *bytes, size_t size)
+/* Returns how many of the bytes OpenSSL has taken. */
+static size_t write_records(const struct tls_stream *stream, const uint8_t *bytes, size_t size)
 {
 	size_t done = 0, count;
 
+	while (done < size && SSL_write_ex(stream->ssl, bytes + done, size - done, &count))
+		done += count;
+	return done;
+}
+
+ssize_t tls_stream_write(struct tls_stream *stream, const void *bytes, size_t size)
+{
+	size_t done = 0;
+
 	if (!stream->is_open)
 		return fail_with(EPIPE);
+	if (stream->unsent_size > 0) {
+		const ssize_t sent =
+			send(stream->fd, bytes, MIN(size, stream->unsent_size), SEND_FLAGS);
+
+		done = (size_t)MAX(sent, 0);
+		stream->unsent_size -= done;
+		if (stream->unsent_size > 0)
+			return sent;
+	}
 	forget_errors();
-	while (done < size &&
-	       SSL_write_ex(stream->ssl, (const uint8_t *)bytes + done, size - done, &count))
-		done += count;
+	done += write_records(stream, (const uint8_t *)bytes + done, size - done);
 	if (done < size && SSL_get_error(stream->ssl, 0) != SSL_ERROR_WANT_WRITE) {
 		stream->is_open = false;
 		return fail_with(EPIPE);
 	}
 	stream->has_more |= stream->read_awaits_write && done > 0;
 	return done > 0 ? (ssize_t)done : fail_with(EAGAIN);
+}
+
+size_t tls_stream_encrypt(struct tls_stream *stream, const void *bytes, size_t size,
+			  uint8_t *records, size_t room)
+{
+	if (!stream->is_open || stream->unsent_size > 0 || stream->read_awaits_write ||
+	    room < size + GROWTH_MAX)
+		return 0;
+	stream->records = records;
+	stream->records_room = room;
+	stream->is_open = write_records(stream, bytes, size) == size;
+	stream->records = NULL;
+	return stream->is_open ? stream->unsent_size : 0;
+}
+
+void tls_stream_note_sent(struct tls_stream *stream, size_t size)
+{
+	assert(size <= stream->unsent_size);
+	stream->unsent_size -= size;
 }
 
 bool tls_stream_has_more(const struct tls_stream *stream)

@@ -42,6 +42,19 @@ int tls_stream_shake(struct tls_stream *stream, const char **failure);
 ssize_t tls_stream_read(struct tls_stream *stream, void *bytes, size_t size);
 ssize_t tls_stream_write(struct tls_stream *stream, const void *bytes, size_t size);
 
+/* Hands over a few KB that the caller has received from the socket. 'is_drained' says that the socket
+ * had no more. A tls_stream_read() with room for TLS_STREAM_SIZE_MAX bytes must follow at once.
+ */
+void tls_stream_give(struct tls_stream *stream, const uint8_t *bytes, size_t size, bool is_drained);
+
+/* Encrypts a few KB into 'records', for a send() of the caller, and returns their new size. If that
+ * is 0, the caller must use tls_stream_write() instead. It reports what the socket has taken by
+ * tls_stream_note_sent(). The rest of 'records' must begin the next write, which sends it unchanged.
+ */
+size_t tls_stream_encrypt(struct tls_stream *stream, const void *bytes, size_t size,
+			  uint8_t *records, size_t room);
+void tls_stream_note_sent(struct tls_stream *stream, size_t size);
+
 /* Returns whether another read may get somewhere although no event of the socket has come since the
  * last one.
  */

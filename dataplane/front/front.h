@@ -399,4 +399,9 @@ int front_listen(struct front *front, int fd, uint32_t dialect, bool is_tls);
  */
 void front_read_clients(const struct front *front, struct front_client *clients);
 
+/* Returns "on" if all fronts use io_uring, "unavailable" if the kernel has refused it, or "off".
+ * Accepts NULL. Any thread may call it.
+ */
+const char *front_io_uring_state(const struct front_node *node);
+
 #endif

@@ -107,6 +107,17 @@ void front_read_clients(const struct front *front, struct front_client *clients)
 	front_census_read(front->census, clients);
 }
 
+const char *front_io_uring_state(const struct front_node *node)
+{
+	if (!node || !node->settings.uses_ring)
+		return "off";
+	for (uint32_t i = 0; i < node->front_count; i++) {
+		if (!front_ring_works(node->fronts[i]->ring))
+			return "unavailable";
+	}
+	return "on";
+}
+
 /* ---- turns ---- */
 
 /* Whether all that the client still waits for is a listing, or reads that queue for memory. */

@@ -37,6 +37,11 @@ void front_ring_destroy(struct front_ring *ring)
 	free(ring);
 }
 
+bool front_ring_works(const struct front_ring *ring)
+{
+	return ring && !__atomic_load_n(&ring->has_failed, __ATOMIC_RELAXED);
+}
+
 /* Submits the calls to io_uring, and stores their results. Returns how many, counted from the
  * first, the kernel has carried out.
  */
@@ -76,9 +81,9 @@ void front_ring_run(struct front_ring *ring, struct front_ring_call *calls, uint
 	uint32_t done = 0;
 
 	assert(count <= FRONT_RING_CALLS_MAX);
-	if (count > 1 && !ring->has_failed) {
+	if (count > 1 && front_ring_works(ring)) {
 		done = submit(&ring->ring, calls, count, sends);
-		ring->has_failed = done < count;
+		__atomic_store_n(&ring->has_failed, done < count, __ATOMIC_RELAXED);
 	}
 	for (struct front_ring_call *call = calls + done; call < calls + count; call++) {
 		const ssize_t size = sends ? send(call->fd, call->bytes, call->size, SEND_FLAGS)

@@ -30,8 +30,11 @@ struct front_ring *front_ring_create(void);
 /* Closes and frees the ring. Accepts NULL. */
 void front_ring_destroy(struct front_ring *ring);
 
+/* Returns false for NULL, and after io_uring has failed. Any thread may call it. */
+bool front_ring_works(const struct front_ring *ring);
+
 /* Does one send() for each of 'calls' if 'sends' is set, and otherwise one recv(). If io_uring
- * fails, plain system calls take its place for good.
+ * fails, plain system calls take its place for good. They are also used if 'ring' is NULL.
  */
 void front_ring_run(struct front_ring *ring, struct front_ring_call *calls, uint32_t count,
 		    bool sends);

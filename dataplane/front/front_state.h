@@ -112,6 +112,8 @@ struct socket_batch {
 	uint32_t output_size;
 	struct connection *writers[FRONT_RING_CALLS_MAX];
 	struct front_ring_call writes[FRONT_RING_CALLS_MAX];
+	/* TLS has added so many bytes to each write, which the counters leave out. */
+	uint32_t overheads[FRONT_RING_CALLS_MAX];
 	struct front_ring_call reads[FRONT_RING_CALLS_MAX];
 	uint8_t input[FRONT_RING_CALLS_MAX][BATCH_READ_SIZE];
 	uint8_t output[16 * BATCH_WRITE_SIZE];
@@ -177,7 +179,7 @@ struct front {
 	/* So many events were fetched and not yet handled. */
 	int event_count;
 	struct epoll_event events[EVENTS_MAX];
-	/* This io_uring batches reads and writes of sockets. If it is NULL, 'batch' is unused. */
+	/* This io_uring carries out the calls of 'batch'. It is NULL if it is off or forbidden. */
 	struct front_ring *ring;
 	struct socket_batch batch;
 };

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Many clients send short commands and do not read until their sockets are full. Prints how many then got exactly their replies."""
+"""Many clients send short commands and do not read until their sockets are full. Prints how many then got exactly their replies.
+
+Usage: slow_readers.py HOST PORT [CA_FILE]"""
 import socket
+import ssl
 import sys
 import time
 
@@ -18,12 +21,14 @@ def connect(number):
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     connection.settimeout(60)
     connection.connect((sys.argv[1], int(sys.argv[2])))
+    if sys.argv[3:]:
+        connection = ssl.create_default_context(cafile=sys.argv[3]).wrap_socket(connection, server_hostname=sys.argv[1])
     connection.sendall(b"SET %03d %s\r\n" % (number, value_of(number)))
     return connection
 
 
 def has_its_replies(number, connection):
-    connection.shutdown(socket.SHUT_WR)
+    socket.socket.shutdown(connection, socket.SHUT_WR)  # The method of a TLS socket would stop decrypting.
     return connection.makefile("rb").read() == b"+OK\r\n" + b"$1200\r\n%s\r\n" % value_of(number) * 2 * ROUNDS
 
 

@@ -3,6 +3,7 @@
 #include "dataplane/access/access_tls_stream.h"
 
 #include <errno.h>
+#include <openssl/err.h>
 #include <signal.h>
 #include <sys/socket.h>
 
@@ -147,6 +148,45 @@ static void a_full_socket_loses_no_byte(void)
 	close_pair(&pair);
 }
 
+/* Reads up to 'room' bytes as a batch does, and changes the last one by 'damage'. Another connection has left an error. */
+static ssize_t read_batched(const struct pair *pair, size_t room, uint8_t damage)
+{
+	static uint8_t received[64], bytes[TLS_STREAM_SIZE_MAX];
+	const ssize_t size = read(pair->fd, received, room);
+
+	CU_ASSERT_FATAL(size > 0);
+	received[size - 1] ^= damage;
+	ERR_raise(ERR_LIB_SSL, SSL_R_BAD_LENGTH);
+	tls_stream_give(pair->stream, received, (size_t)size, true);
+	return tls_stream_read(pair->stream, bytes, sizeof(bytes));
+}
+
+/* The socket cuts a request and its reply at each byte. The reply begins with a change of keys. */
+static void a_batch_may_end_within_a_record(void)
+{
+	static uint8_t bytes[TLS_STREAM_SIZE_MAX];
+	struct pair pair = open_stream();
+
+	for (size_t cut = 1, size; cut < 52; cut++) {
+		SSL_key_update(pair.client, SSL_KEY_UPDATE_REQUESTED);
+		CU_ASSERT_EQUAL(SSL_write(pair.client, "ask", 3), 3);
+		CU_ASSERT(read_batched(&pair, cut, 0) == -1 && errno == EAGAIN);
+		CU_ASSERT_EQUAL(read_batched(&pair, 64, 0), 3);
+		size = tls_stream_encrypt(pair.stream, "one", 3, bytes, sizeof(bytes));
+		CU_ASSERT_FATAL(size > cut);
+		tls_stream_note_sent(pair.stream, (size_t)write(pair.fd, bytes, cut));
+		strcpy((char *)bytes + size, "two");
+		size += 3 - cut;
+		CU_ASSERT_EQUAL(tls_stream_write(pair.stream, bytes + cut, size), (ssize_t)size);
+		CU_ASSERT(SSL_read(pair.client, bytes, 9) == 3 && memcmp(bytes, "one", 3) == 0);
+		CU_ASSERT(SSL_read(pair.client, bytes, 9) == 3 && memcmp(bytes, "two", 3) == 0);
+	}
+	CU_ASSERT_EQUAL(SSL_write(pair.client, "ask", 3), 3);
+	CU_ASSERT(read_batched(&pair, 64, 1) == -1 && errno == EPROTO);
+	CU_ASSERT_EQUAL(tls_stream_encrypt(pair.stream, "one", 3, bytes, sizeof(bytes)), 0);
+	close_pair(&pair);
+}
+
 static ssize_t read_after_key_updates(uint32_t count)
 {
 	struct pair pair = open_stream();
@@ -205,6 +245,7 @@ int main(void)
 		UNIT_TEST(a_read_tells_what_it_leaves_behind),
 		UNIT_TEST(a_client_that_has_closed_its_direction_gets_its_reply),
 		UNIT_TEST(a_full_socket_loses_no_byte),
+		UNIT_TEST(a_batch_may_end_within_a_record),
 		UNIT_TEST(changes_of_keys_are_limited),
 		UNIT_TEST(unusable_files_are_named),
 		{ NULL, NULL },
