@@ -81,7 +81,7 @@ json_t *admin_status_json(const struct node_report *report)
 	return json_pack(
 		"{s{ss ss sb ss si sI sI} s{so si si ss so} s{sI sI sb} s{sI sI} s{sf} s{sI sI so} "
 		"sI "
-		"si so so s{so? so? so? so? so? so?}}",
+		"si so so s{so? so? so? so? so? so?} s{ss ss ss}}",
 		"node", "name", report->name, "state", report->state, "serving", report->is_serving,
 		"version", report->version, "pid", report->pid, "started_unix_ms",
 		(json_int_t)report->started_unix_ms, "uptime_ms", (json_int_t)report->uptime_ms,
@@ -99,7 +99,8 @@ json_t *admin_status_json(const struct node_report *report)
 		"memcached_tls", json_string(report->memcached_tls_listen), "resp_tls",
 		json_string(report->resp_tls_listen), "resp_cluster",
 		json_string(report->resp_cluster_listen), "resp_cluster_tls",
-		json_string(report->resp_cluster_tls_listen));
+		json_string(report->resp_cluster_tls_listen), "uses", "cipher", report->uses.cipher,
+		"index", report->uses.index, "io_uring", report->uses.io_uring);
 }
 
 static json_t *driver_counters_json(const struct port_counters *counters)

@@ -86,6 +86,11 @@ int node_view_status(const json_t *status, FILE *out)
 
 	print_head(status, out);
 	print_items(status, out);
+	if (json_value_at(status, "uses"))
+		paragraph_print_field(out, "uses", LABEL_WIDTH, "cipher %s, index %s, io_uring %s",
+				      json_text_at(status, "uses.cipher"),
+				      json_text_at(status, "uses.index"),
+				      json_text_at(status, "uses.io_uring"));
 	print_slow_paths(json_value_at(status, "slow_paths"), out);
 	fputc('\n', out);
 	return json_table_print(&table, out);

@@ -7,6 +7,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/daemon/migrator_daemon.h"
 #include "dataplane/core/core_counters.h"
+#include "dataplane/crypto/crypto_cipher.h"
 #include "dataplane/dataplane_copies.h"
 #include "dataplane/inspect/inspect_watch.h"
 #include "dataplane/memcached/memcached_counters.h"
@@ -125,6 +126,8 @@ static struct node_watch *create_node_watch(const struct watch_daemon_options *o
 		  o->http_counters },
 		cluster_is_serving,
 		o->cluster,
+		front_daemon_node(o->front),
+		seal_library_name(SEAL_FASTEST),
 	};
 
 	return node_watch_create(&o->facts, &source);
@@ -133,11 +136,15 @@ static struct node_watch *create_node_watch(const struct watch_daemon_options *o
 int watch_daemon_init(struct watch_daemon *daemon, const struct watch_daemon_options *options)
 {
 	const struct node_facts *facts = &options->facts;
+	struct report_uses uses;
 
 	daemon->options = *options;
 	daemon->node = create_node_watch(options);
 	if (!daemon->node)
 		return -1;
+	uses = node_watch_uses(daemon->node);
+	log_info(facts->log, "node", "uses", "cipher=%s index=%s io_uring=%s", uses.cipher,
+		 uses.index, uses.io_uring);
 	port_watch_init(&daemon->port, (enum port_kind)facts->options->port_kind,
 			facts->options->port_host_address, facts->log);
 	daemon->queues = (struct queue_watch){ .log = facts->log };

@@ -44,6 +44,13 @@ struct report_slow_path {
 	const char *text; /* why, and what it costs */
 };
 
+/* Names the implementations that depend on the build and the machine. */
+struct report_uses {
+	const char *cipher;
+	const char *index;
+	const char *io_uring;
+};
+
 /* A copy; strings are constants or borrowed from the options. */
 struct node_report {
 	const char *name;
@@ -72,6 +79,7 @@ struct node_report {
 	uint32_t partitions;
 	uint64_t memory_limit_bytes;
 	bool huge_pages;
+	struct report_uses uses;
 	uint32_t slow_path_count;
 	struct report_slow_path slow_paths[SLOW_PATH_COUNT];
 

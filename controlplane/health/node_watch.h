@@ -21,6 +21,7 @@ struct counter_source {
 #define NODE_COUNTER_SOURCES 7u
 
 struct cluster;
+struct front_node;
 
 /* How the node is asked; the daemon passes its data plane, cluster and migrator, a test its own. */
 struct node_source {
@@ -33,6 +34,8 @@ struct node_source {
 	struct counter_source counters[NODE_COUNTER_SOURCES]; /* shown one after the other */
 	bool (*is_serving)(const struct cluster *cluster);    /* NULL = always */
 	const struct cluster *cluster;
+	const struct front_node *front; /* NULL = no TCP ports */
+	const char *cipher;             /* see seal_library_name() */
 };
 
 /* What the watch needs to know of the node. All borrowed and outliving the watch. */
@@ -77,6 +80,8 @@ bool node_watch_lacks_workers(const struct node_watch *watch, uint32_t free_cpus
 
 /* Whether the cluster lets this node serve now. */
 bool node_watch_is_serving(const struct node_watch *watch);
+
+struct report_uses node_watch_uses(const struct node_watch *watch);
 
 /* Fills 'report': values of now, rates of the last whole sample interval. */
 void node_watch_report(const struct node_watch *watch, struct node_report *report);

@@ -14,6 +14,7 @@ REPORT_START_S_MAX=300
 REPORT_LOAD_S_MAX=900
 REPORT_NODE=""
 REPORT_BENCH=""
+REPORT_USES=""
 
 # take_report_option OPTION VALUE
 take_report_option() {
@@ -188,6 +189,8 @@ try_workers() {
 		result="FAILED: the node did not start, or has no link"
 		tail -n 3 "$REPORT_WORK/log" >&2
 	fi
+	[ ! -s "$REPORT_WORK/status" ] ||
+		REPORT_USES="The node uses cipher $(status_field cipher), index $(status_field index), io_uring $(status_field io_uring)."
 	for part in load counters; do
 		echo "== $part with data.workers=$1"
 		cat "$REPORT_WORK/$part"
@@ -243,6 +246,7 @@ write_report() {
 		try_workers "$workers" || code=1
 	done
 	show_speed | tee -a "$REPORT_WORK/table"
+	[ -z "$REPORT_USES" ] || echo "$REPORT_USES" | tee -a "$REPORT_WORK/table"
 	cat "$REPORT_WORK/table" "$REPORT_WORK/details" | hide_addresses >"$REPORT_FILE" || die 1 "cannot write $REPORT_FILE"
 	echo "the report is in $REPORT_FILE"
 	return $code

@@ -266,14 +266,4 @@ test_a_full_cache_keeps_its_items_through_a_restart_of_all_nodes() {
 	expect_at_most "items that were evicted for the reserve" $((before - after)) $((before / 16))
 }
 
-test_replies_stay_whole_when_shared_writes_fall_short() {
-	local mode
-	net_create a
-	for mode in auto off; do
-		lone_node --set tcp.io_uring=$mode
-		expect_equal "clients with all their replies, by $mode" "$(in_net a python3 "$TOP/tests/integration/slow_readers.py" 127.0.0.1 6379)" 60
-		node_kill a/1
-	done
-}
-
 run_tests

@@ -195,4 +195,19 @@ test_a_cluster_goes_from_clear_to_tls_under_load() {
 	stop_clients load
 }
 
+test_replies_stay_whole_when_shared_writes_fall_short() {
+	local mode clients=(python3 "$HERE/slow_readers.py" 127.0.0.1) uses
+	prepare
+	for mode in auto off; do
+		tls_node --set resp.listen=6379 --set tcp.io_uring=$mode
+		expect_equal "clients with all their replies, by $mode" "$(in_net a "${clients[@]}" 6379)" 60
+		expect_equal "the same with TLS" "$(in_net a "${clients[@]}" 6380 "$WORK/ca.pem")" 60
+		uses=$(find "/proc/$(node_pid a/1)/fd" -lname '*io_uring*' -printf on -quit)
+		uses=${uses:-${mode/auto/unavailable}}
+		expect_match "status" "$(ctl a status)" "uses +cipher [a-z-]+, index packed, io_uring $uses"
+		logged a/1 "node: uses cipher=.* index=packed io_uring=$uses" || fail "the log does not say what the node uses"
+		node_kill a/1
+	done
+}
+
 run_tests

@@ -105,6 +105,7 @@ static void fixture_init_idling(struct fixture *f, enum idle_mode idle)
 				       .dataplane =
 					       (const struct dataplane *)(const void *)&f->played,
 				       .worker_count = WORKERS,
+				       .cipher = "openssl",
 				       .counters = { { &played_table, read_played, &f->played },
 						     { &more_table, read_more, NULL } } });
 	CU_ASSERT_PTR_NOT_NULL_FATAL(f->watch);
@@ -177,6 +178,7 @@ static void a_fast_path_that_is_off_is_logged_once_and_shown(void)
 	CU_ASSERT(is_in_status(&f, "index") && is_in_status(&f, "udp_segmentation"));
 	pass(&f, 1000, true);
 	CU_ASSERT(is_in_status(&f, "index") && !is_in_status(&f, "udp_segmentation"));
+	CU_ASSERT_STRING_EQUAL(f.report.uses.index, "plain");
 	CU_ASSERT_EQUAL(times_logged(&f, "is off path=index"), 1);
 	CU_ASSERT_EQUAL(times_logged(&f, "is off path=udp_segmentation"), 1);
 	CU_ASSERT_EQUAL(times_logged(&f, "is on again path=udp_segmentation"), 1);
