@@ -20,8 +20,12 @@ advise() {
 	[ "$1" = may ] || FINDINGS=$((FINDINGS + 1))
 }
 
-# The command that adds arguments to the kernel's command line, as Debian does it.
+# The command that adds arguments to the kernel's command line, by grubby on Fedora and RHEL.
 kernel_argument() {
+	if command -v grubby >/dev/null; then
+		echo "grubby --update-kernel=ALL --args='$1' && reboot"
+		return
+	fi
 	echo "echo 'GRUB_CMDLINE_LINUX=\"\$GRUB_CMDLINE_LINUX $1\"' >>/etc/default/grub.d/godwit.cfg && update-grub && reboot"
 }
 
@@ -29,10 +33,25 @@ has_kernel_argument() {
 	[[ " $(read_file "$PROC/cmdline") " == *" $1"* ]]
 }
 
+# Prints the NIC that a node most likely uses: a bound one, or else one that is up, if possible without a default route.
+likeliest_nic() {
+	local nic rank
+	for nic in $(nics); do
+		rank=2
+		[ -n "$(route_carried_by "$nic" "$DEFAULT_ROUTES")" ] || rank=1
+		! grep -qsx down "$SYSFS/bus/pci/devices/$nic"/net/*/operstate || rank=3
+		! is_user_driver "$(driver_of "$nic")" || rank=0
+		echo "$rank $nic"
+	done | sort | awk 'NR == 1 { print $2 }'
+}
+
 check_cpus() {
-	local online governors last
+	local online governors last nic near
 	online=$(grep -c '^processor' "$PROC/cpuinfo")
-	last=$((online - 1))
+	nic=$(likeliest_nic)
+	near=$(read_file "$SYSFS/bus/pci/devices/$nic/local_cpulist")
+	last=${near##*[,-]}
+	last=${last:-$((online - 1))}
 	governors=$(cat "$SYSFS"/devices/system/cpu/cpu[0-9]*/cpufreq/scaling_governor 2>/dev/null | sort -u | paste -sd ' ')
 	case $governors in
 	"" | performance) report ok CPUs "$online${governors:+, governor $governors}" ;;
@@ -42,7 +61,7 @@ check_cpus() {
 	if has_kernel_argument isolcpus=; then
 		report ok "kernel" "$(grep -o 'isolcpus=[^ ]*' "$PROC/cmdline") keeps other programs off these CPUs"
 	elif [ "$online" -ge 4 ]; then
-		advise may "kernel" "no CPU is kept free for workers that spin (one worker: CPU $last)" \
+		advise may "kernel" "no CPU is kept free for workers that spin (one worker: CPU $last${near:+; CPUs $near are beside $nic})" \
 			"$(kernel_argument "isolcpus=$last nohz_full=$last")"
 	fi
 }

@@ -40,7 +40,7 @@ persist_setup() {
 	need_root
 	for nic in $(nics); do
 		! is_user_driver "$(driver_of "$nic")" || command -v "$DRIVERCTL" >/dev/null ||
-			die 1 "driverctl binds NICs at boot, and is not installed: apt-get install driverctl"
+			die 1 "driverctl binds NICs at boot, and is not installed: $(command -v dnf >/dev/null && echo dnf || echo apt-get) install driverctl"
 	done
 	for nic in $(nics); do
 		persist_nic "$nic"

@@ -27,14 +27,24 @@ cpus_of_node() {
 	done | each_cpu
 }
 
-# Sets SPEED_CPUS to those that the generator can have for itself, isolated ones too. The first CPU is left to the system.
+# Prints the CPUs beside the generator's card. Without a device in --port, the route to the node names that card.
+cpus_beside_generator() {
+	local device
+	device="\$(ip -o route get $(status_field address) | sed 's/.* dev \([^ ]*\).*/\1/')"
+	[[ ! ${REPORT_LOAD[*]} =~ --port[=\ ](pci|af_xdp|af_packet):([[:alnum:]:._-]+) ]] || device=${BASH_REMATCH[2]}
+	at_client "device=$device; cd /sys && cat bus/pci/devices/*\${device:?}/local_cpulist class/net/\$device/device/local_cpulist" 2>/dev/null | each_cpu
+}
+
+# Sets SPEED_CPUS to those that the generator can have for itself, isolated ones too. Those beside its card come first.
+# The machine's first CPU is left to the system.
 find_cpus() {
 	local taken=none
 	[ ${#REPORT_CLIENT[@]} -gt 0 ] || taken=$(cpus_of_node)
 	# shellcheck disable=SC2016 # the other shell expands it
 	mapfile -t SPEED_CPUS < <(at_client 'LC_ALL=C taskset -cp $$
 		taskset -c "$(cat /sys/devices/system/cpu/isolated)" grep Cpus_allowed_list /proc/self/status' 2>/dev/null |
-		sed 's/.*:[[:space:]]*//' | each_cpu | sort -nu | grep -vxF "$taken" | tail -n +2 | head -n $SPEED_THREADS_MAX)
+		sed 's/.*:[[:space:]]*//' | each_cpu | sort -nu | grep -vxF "$taken" | tail -n +2 |
+		awk -v near=" $(cpus_beside_generator | xargs) " '{ print !index(near, " " $1 " "), $1 }' | sort -sn -k 1,1 | cut -d ' ' -f 2 | head -n $SPEED_THREADS_MAX)
 }
 
 # generate THREADS OPTION...: asks for the keys that are stored. It succeeds also if the result is not valid.

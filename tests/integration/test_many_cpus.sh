@@ -87,7 +87,21 @@ test_a_report_tells_the_peak_and_its_limit() {
 	expect_equal "exit code" "$(GODWIT_SYSFS=$MOCK_CARD PATH=$WORK/bin:$BUILD:$PATH code_of in_net a "$MACHINE" "$TOP/scripts/godwit-setup" \
 		report $PCI --address 10.77.0.2/24 --workers 1 --loads get16,sealed-set1 --output "$WORK/report.log" --set storage.memory=16M \
 		--set data.idle=adaptive --bench '--port af_packet:wire --take-turns --warmup 0 --duration 0.5 --outstanding 16')" 0
-	expect_match "report" "$(cat "$WORK/report.log")" "verified.*1 +get16 +${row}1 +sealed-set1 +$row.*192 CPUs.*131072 keys.*log with users"
+	expect_match "report" "$(cat "$WORK/report.log")" "verified.*1 +get16 +${row}1 +sealed-set1 +$row.*uses cipher [a-z].*192 CPUs.*131072 keys.*log with users"
+}
+
+test_the_generator_begins_beside_its_card() {
+	machine_create 32
+	echo 8-9,24 >"$MOCK_CARD/bus/pci/devices/$PCI/local_cpulist"
+	in_net a "$MACHINE" bash -s "$TOP" $PCI >"$WORK/output" <<-'END'
+		mount --bind "$MOCK_CARD/bus" /sys/bus
+		. "$1/scripts/setup/speed.sh"
+		status_field() { echo 10.77.0.2; }
+		REPORT_CLIENT=(env) REPORT_LOAD=(--port "pci:$2")
+		find_cpus
+		echo "${SPEED_CPUS[*]::5}"
+	END
+	expect_equal "CPUs" "$(cat "$WORK/output")" "8 9 24 1 2"
 }
 
 # judged NODE_BUSY_US FRAMES GENERATOR_PERCENT: judges a second with 1,000 operations and 100 turns.

@@ -41,6 +41,16 @@ test_each_finding_has_its_command() {
 	expect_match "doctor" "$DOCTOR" 'must +IOMMU +off, although .* firmware'
 }
 
+test_the_cpu_to_isolate_is_beside_the_card() {
+	machine
+	printf 'processor : %s\n' {0..7} >"$WORK/proc/cpuinfo"
+	echo 2-3,6-7 >"$SYS/bus/pci/devices/0000:01:00.0/local_cpulist"
+	echo 0-1,4-5 >"$SYS/bus/pci/devices/0000:02:00.0/local_cpulist"
+	"$WORK/devbind" -b vfio-pci 0000:02:00.0
+	doctor 1
+	expect_match "doctor" "$DOCTOR" 'beside 0000:02:00.0.*isolcpus=5 '
+}
+
 test_the_service_gets_the_rights_for_a_nic() {
 	local folder=$WORK/etc/systemd/system/godwitd.service.d
 	machine
