@@ -2,7 +2,7 @@
 """What a worker keeps of its speed in production: the cluster of `godwitctl init` on DPDK's virtio driver, with checksums.
 
 The measured worker owns all partitions, and has a CPU of its own. The generator shares the other CPU with the two replicas, so it is the
-slower side. A figure is therefore the operations for each busy second of that worker.
+slower side. A figure is therefore the operations for each busy second of that worker, and once more with the replicas' busy time added.
 """
 import concurrent.futures
 import contextlib
@@ -62,24 +62,28 @@ def read_worker(run: Run, node: Node) -> dict[str, int]:
         return {**worker, "stolen": next(int(line.split()[8]) for line in lines if line.startswith(f"cpu{run.server_cpu} "))}
 
 
-def per_busy_second(run: Run, load: Load, node: Node) -> float:
-    """Awaits the growth of the index, and drops the samples with most stolen time, because both count as busy.
+def per_busy_second(run: Run, load: Load, node: Node, replicas: Sequence[Node] = ()) -> tuple[float, float]:
+    """Returns the operations for each busy second of the node, and of the node and its replicas together.
+
+    It awaits the growth of the index, and drops the samples with most stolen time, because both count as busy.
 
     The first read of an item marks it as used. So the warm-up is counted in operations, or only the slower side would measure that.
     """
-    wait_until("the index to have grown", lambda: not read_worker(run, node)["is_growing"])
+    wait_until("the index to have grown", lambda: not any(read_worker(run, each)["is_growing"] for each in (node, *replicas)))
     warm = read_worker(run, node)["operations"] + WARMUP_PASSES * run.keys
     load.tell("peak")
     wait_until("most keys to have been used", lambda: read_worker(run, node)["operations"] >= warm, WARMUP_S_MAX, 0.1)
     readings = []
     for seconds in 0, *[run.seconds / SAMPLES] * SAMPLES:
         time.sleep(seconds)
-        readings.append(read_worker(run, node))
+        readings.append({**read_worker(run, node), "replicas_us": sum(read_worker(run, each)["busy_us"] for each in replicas)})
     load.tell("pause")
-    samples = [{name: after[name] - before[name] for name in ("operations", "busy_us", "stolen")}
+    samples = [{name: after[name] - before[name] for name in ("operations", "busy_us", "replicas_us", "stolen")}
                for before, after in zip(readings, readings[1:])]
     least = sorted(each["stolen"] for each in samples)[SAMPLES // 4]
-    return statistics.median(1e6 * each["operations"] / max(1, each["busy_us"]) for each in samples if each["stolen"] <= least)
+    samples = [each for each in samples if each["stolen"] <= least]
+    return (statistics.median(1e6 * each["operations"] / max(1, each["busy_us"]) for each in samples),
+            statistics.median(1e6 * each["operations"] / max(1, each["busy_us"] + each["replicas_us"]) for each in samples))
 
 
 def in_clear(run: Run, options: Sequence[str]) -> float:
@@ -87,12 +91,13 @@ def in_clear(run: Run, options: Sequence[str]) -> float:
         settings: dict[str, object] = {**node_options(run, folder, "memif", 0), "admin.listen": f"127.0.0.1:{ADMIN_PORT}"}
         with (godwitd(folder, run.node_build, settings) as server, contextlib.closing(Node("a", server)) as node,
               generator(run, folder, f"memif:{settings['data.port.device']}", options) as load):
-            return per_busy_second(run, load, node)
+            return per_busy_second(run, load, node)[0]
 
 
-def in_production(run: Run, options: Sequence[str]) -> float:
+def in_production(run: Run, options: Sequence[str]) -> dict[str, float]:
     with cluster(run, options) as (load, members):
-        return per_busy_second(run, load, members.nodes["a"])
+        alone, together = per_busy_second(run, load, members.nodes["a"], [members.nodes["b"], members.nodes["c"]])
+    return {"production": alone, "with_replicas": together}
 
 
 def beside_a_move(run: Run) -> dict[str, float]:
@@ -117,10 +122,11 @@ def measure_ports(run: Run) -> None:
     rounds = {}
     for figure, options in FIGURES.items():
         name = figure.removesuffix("_ops")
-        rounds[name] = [{"memif": in_clear(run, options), "production": in_production(run, options)} for _ in range(run.rounds)]
+        rounds[name] = [{"memif": in_clear(run, options), **in_production(run, options)} for _ in range(run.rounds)]
         run.efficiency[f"production_{name}_share"] = statistics.median(each["production"] / each["memif"] for each in rounds[name])
-        print(f"{name}, million operations for each busy second, in production and over memif: " +
-              ", ".join(f"{each['production'] / 1e6:.2f} of {each['memif'] / 1e6:.2f}" for each in rounds[name]), flush=True)
+        print(f"{name}, million operations for each busy second, in production (with the replicas' time) and over memif: " +
+              ", ".join(f"{each['production'] / 1e6:.2f} ({each['with_replicas'] / 1e6:.2f}) of {each['memif'] / 1e6:.2f}"
+                        for each in rounds[name]), flush=True)
     rounds["move"] = [beside_a_move(run) for _ in range(run.rounds)]
     for move in rounds["move"]:
         print("a move: " + ", ".join(f"{name} {value:,.1f}" for name, value in move.items()))
