@@ -193,12 +193,12 @@ static void end_parking(struct replica_manager *manager, struct replica *replica
 	const struct sent_copy *copy = sending_find_new(replica);
 	bool may_win = replica_is(replica, MANAGER_CLAIMING) &&
 		       !replica_proposal_is(replica, PROPOSAL_LOST);
+	bool is_swapping = swap_find_successor(manager, replica) || replica->owner.is_taking_back;
+	bool has_time = manager->now_ms < replica->since_ms + PARKING_MS;
 	bool goes_on = replica_is(replica, MANAGER_OWNING)
 			       ? replica->has_command || (copy && copy->is_cold) ||
-					 swap_find_successor(manager, replica) ||
-					 replica->owner.is_taking_back
-			       : (replica_is_mine(manager, replica) || may_win) &&
-					 manager->now_ms < replica->since_ms + PARKING_MS;
+					 (is_swapping && has_time)
+			       : (replica_is_mine(manager, replica) || may_win) && has_time;
 
 	if (goes_on)
 		return;
