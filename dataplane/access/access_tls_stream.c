@@ -271,7 +271,8 @@ ssize_t tls_stream_read(struct tls_stream *stream, void *bytes, size_t size)
 	stream->has_more = false;
 	if (!stream->is_open || stream->has_ended)
 		return 0;
-	stream->receives_left = RECEIVES_MAX;
+	/* A batched read takes no more, because the caller may lack the memory to hold it. */
+	stream->receives_left = stream->given_size > 0 ? 0 : RECEIVES_MAX;
 	stream->key_updates = 0;
 	stream->is_drained &= stream->given_size > 0;
 	error = read_records(stream, bytes, size, &done);
