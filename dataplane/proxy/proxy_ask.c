@@ -63,7 +63,8 @@ static inline uint32_t widen(const struct proxy *proxy, uint32_t exact, uint8_t 
 		return exact;
 	if (exact >> 24 == TO_NODE >> 24 && route->nodes[node].worker_count > 1)
 		return TO_NODE | WORKER_COUNT_MAX << 12 | node;
-	return exact >> 24 == TO_READ_AT_OWNER >> 24 ? TO_SELF : exact;
+	/* In a datagram with this worker's writes, the read would wait for their replicas. */
+	return exact >> 24 == TO_READ_AT_OWNER >> 24 ? TO_SELF | 1 : exact;
 }
 
 /* ---- filling datagrams ---- */

@@ -203,7 +203,8 @@ static uint32_t dispatcher_of(const struct proxy *proxy, const struct proxy_data
 {
 	if (unlikely(datagram->destination >> 24 == TO_READ_AT_OWNER >> 24))
 		return datagram->destination & 0xff;
-	return datagram->destination == TO_SELF && !datagram->is_sent && !is_control(proxy)
+	return datagram->destination >> 24 == TO_SELF >> 24 && !datagram->is_sent &&
+			       !is_control(proxy)
 		       ? proxy->world.index
 		       : worker;
 }
