@@ -39,6 +39,8 @@ struct peer_counts {
 
 /* One worker writes this, and the control thread reads 'counts' atomically. */
 struct peer_work {
+	/* This keeps the counts out of the cache lines that other workers use. */
+	uint8_t gap[64];
 	struct peer_counts counts;
 	/* So many FORWARDs went to each of the peer's workers since its last answer, the first one
 	 * at this time.
