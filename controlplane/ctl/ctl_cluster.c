@@ -126,11 +126,12 @@ static void check_authorities(const struct ctl *ctl, const json_t *nodes, json_t
 			trusts_any = true;
 		else
 			advise(found, node, "certificate_untrusted",
-			       "its certificate comes from another CA, so clients refuse it: give "
-			       "it one "
-			       "of the cluster's CA, or add its CA to --ca-file and to all "
-			       "clients");
+			       "its certificate comes from another CA, so clients refuse it: "
+			       "give it one of the cluster's CA, or add its CA to --ca-file "
+			       "and to all clients");
 	}
+	for (i = 0; i < json_array_size(found); i++)
+		json_object_set_new(json_array_get(found, i), "notice", json_true());
 	if (trusts_any)
 		json_array_extend(problems, found);
 	json_decref(found);
@@ -656,8 +657,8 @@ const struct command commands_cluster[] = {
 	  "Partitions that have lost items give exit code 1 only with --strict.\n"
 	  "So do some other problems, such as too little room to stop a node.\n"
 	  "--accept-data-loss leaves losses out of this one check: for caches.\n"
-	  "--accept-mixed-settings leaves out settings and users that differ: for a rolling "
-	  "restart.\n"
+	  "--accept-mixed-settings leaves out settings and users that differ,\n"
+	  "and certificates of another CA: for a rolling restart.\n"
 	  "On a terminal or with --wide, it also says how many failures the cluster survives,\n"
 	  "which node fills first, whether there is room to lose one, and which ports are open.\n"
 	  "Open ports and certificates that expire soon are advice, which leaves the exit code as "

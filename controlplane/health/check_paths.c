@@ -47,9 +47,9 @@ static void check_flows(struct findings *f, const struct node *node)
 	if (node_ids_count(&node->health.dead_flows) > 0)
 		cluster_check_notice(
 			f, "flow_dead",
-			"%s and %s reach each other only on some pairs of their UDP ports: look "
-			"for "
-			"a dead leg of a bond, a dead one of several equal routes, or a firewall",
+			"%s and %s reach each other only on some pairs of their UDP ports: "
+			"look for a dead leg of a bond, a dead one of several equal routes, "
+			"or a firewall",
 			node->name,
 			membership_name(cluster_members(f->cluster), node->health.dead_flows.ids[0],
 					name));

@@ -24,10 +24,10 @@ static const struct finding_kind {
 	  "node's certificate, one in its chain, or an authority of `tls.client_ca_file` has "
 	  "expired, and the file has no valid one of that name.",
 	  "Renew it. The node needs no restart." },
-	{ "certificate_lacks_host", "problem",
+	{ "certificate_lacks_host", "notice",
 	  "A member announces a host to cluster clients that its certificate does not name.",
 	  "Renew the certificate with that host, or set `resp.cluster_tls_advertise`." },
-	{ "certificate_untrusted", "problem",
+	{ "certificate_untrusted", "notice",
 	  "The CAs of `godwitctl` have signed the certificates of some members, but not this "
 	  "one's.",
 	  "Replace it, or add its CA to `--ca-file` and to all clients." },

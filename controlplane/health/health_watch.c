@@ -299,34 +299,44 @@ static void look_at_counters(struct health_watch *watch, const struct health_sou
 	health->refusals = source->refusals;
 }
 
-/* Returns the link's bytes a second since the last call, in its busier direction. TCP clients, the
- * bus and other programs can fill the link too, so the kernel's counters go before the port's.
- */
-static uint64_t measure_traffic(struct health_watch *watch, const struct health_source *source,
-				const struct core_counters *sums)
+static uint32_t take_growth(struct port_host_bytes *last, struct port_host_bytes now)
 {
-	const struct port_host_bytes before = watch->traffic;
-	const uint64_t took_ms = RTE_MAX(source->now_ms - watch->traffic_ms, UINT64_C(1));
-	struct port_host_bytes now = { (uint32_t)sums->values[COUNT_BYTES_RECEIVED],
-				       (uint32_t)sums->values[COUNT_BYTES_TRANSMITTED] };
+	const uint32_t growth = RTE_MAX(now.received - last->received, now.sent - last->sent);
 
-	port_host_read_bytes(&cluster_self(source->cluster)->data, &now);
-	watch->traffic = now;
-	watch->traffic_ms = source->now_ms;
-	return UINT64_C(1000) * RTE_MAX(now.received - before.received, now.sent - before.sent) /
-	       took_ms;
+	*last = now;
+	return growth;
+}
+
+uint64_t health_watch_measure_traffic(struct health_watch *watch,
+				      const struct node_address *address,
+				      const struct core_counters *sums, uint64_t now_ms)
+{
+	const uint64_t took_ms = RTE_MAX(now_ms - watch->traffic_ms, UINT64_C(1));
+	const struct port_host_bytes port = { (uint32_t)sums->values[COUNT_BYTES_RECEIVED],
+					      (uint32_t)sums->values[COUNT_BYTES_TRANSMITTED] };
+	struct port_host_bytes interface = watch->interface_traffic;
+	const uint32_t port_bytes = take_growth(&watch->port_traffic, port);
+	uint32_t interface_bytes;
+
+	port_host_read_bytes(address, &interface);
+	interface_bytes = take_growth(&watch->interface_traffic, interface);
+	watch->traffic_ms = now_ms;
+	return UINT64_C(1000) * RTE_MAX(port_bytes, interface_bytes) / took_ms;
 }
 
 static void look_at_delays(struct health_watch *watch, const struct health_source *source,
 			   const struct core_counters *sums, struct node_health *health)
 {
+	const struct node_address *address = &cluster_self(source->cluster)->data;
 	const uint64_t bytes_per_s =
-		watch->traffic_ms ? measure_traffic(watch, source, sums) : SICKNESS_TRAFFIC_UNKNOWN;
+		watch->traffic_ms
+			? health_watch_measure_traffic(watch, address, sums, source->now_ms)
+			: SICKNESS_TRAFFIC_UNKNOWN;
 
 	if (!sickness_judge_delays(source->cluster, source->dataplane, bytes_per_s, health))
 		watch->traffic_ms = 0;
 	else if (watch->traffic_ms == 0)
-		measure_traffic(watch, source, sums);
+		health_watch_measure_traffic(watch, address, sums, source->now_ms);
 }
 
 static void look_at_port(struct health_watch *watch, const struct health_source *source,
@@ -405,7 +415,8 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 	look_at_counters(watch, source, &health);
 	look_at_room(watch, source, &health);
 	look_at_port(watch, source, &health);
-	outcome_watch_look(&watch->outcomes, source->cluster, source->dataplane, &health);
+	outcome_watch_look(&watch->outcomes, source->cluster, source->dataplane, watch->port_missed,
+			   &health);
 	look_at_cluster(source, &health);
 	look_at_handover(source, &health);
 	placement_collect_lack(source->cluster, &health);

@@ -81,11 +81,20 @@ struct health_watch {
 	uint64_t port_missed;
 	/* Until then this node's own traffic can explain lost frames. */
 	uint64_t swamped_until_ms;
-	/* The link had carried so much at 'traffic_ms', which is 0 while no delay needs judging. */
-	struct port_host_bytes traffic;
+	/* These were read at 'traffic_ms', which is 0 while no delay needs judging. */
+	struct port_host_bytes port_traffic;
+	struct port_host_bytes interface_traffic;
 	uint64_t traffic_ms;
 	struct outcome_watch outcomes;
 };
+
+/* Returns the link's bytes a second since the last call, in its busier direction. The interface
+ * with 'address' also counts TCP clients, the bus and other programs, but next to nothing if it is
+ * lo or a dummy. So the larger of its rate and the port's counts.
+ */
+uint64_t health_watch_measure_traffic(struct health_watch *watch,
+				      const struct node_address *address,
+				      const struct core_counters *sums, uint64_t now_ms);
 
 /* Holds the parts of the node that health_watch_look() inspects, and what other watches have found. */
 struct health_source {

@@ -2,9 +2,10 @@
 /* Judges what becomes of requests, whatever the cause. The verdict only informs operators: no
  * partition moves for it.
  *
- * A second is bad if requests have waited for a stalled flow, if over 1 % have failed, if over 10 %
- * had to be repeated, or if more were put off than served. Six bad seconds among fifteen begin a
- * report, so a usual failover does not. Five good seconds in a row end it.
+ * A second is bad if requests have waited for a stalled flow, if over 1 % have failed or were put
+ * off for that long, or if over 10 % were lost or dropped. Six bad seconds among fifteen begin a
+ * report, so a usual failover does not. Five good seconds in a row end it. Shorter bursts begin a
+ * report once they fill a third of a minute, and ten good seconds end that one.
  */
 #ifndef CONTROLPLANE_HEALTH_OUTCOMES_H
 #define CONTROLPLANE_HEALTH_OUTCOMES_H
@@ -16,8 +17,12 @@ struct outcome_history {
 	/* The recent cost of failures exceeds the number of requests by this much. */
 	int16_t excess;
 	/* Bit 0 is set if the last second was bad, bit 1 for the one before, and so on. */
-	uint16_t bad_seconds;
+	uint64_t bad_seconds;
+	/* This has the same bits, but five good seconds in a row clear it. */
+	uint16_t burst;
 	bool is_failing;
+	/* The report began for several short bursts. */
+	bool recurs;
 };
 
 /* It begins zeroed. */
@@ -29,8 +34,13 @@ struct outcome_watch {
 	uint64_t cost;
 };
 
+/* Judges this node's last second by its counters, and by the frames that its port has missed. */
+void outcome_watch_judge_self(struct outcome_watch *watch, const struct core_counters *sums,
+			      uint64_t port_missed);
+
 /* Fills health->failing, and logs its changes. Call it once a second. */
 void outcome_watch_look(struct outcome_watch *watch, const struct cluster *cluster,
-			const struct dataplane *dataplane, struct node_health *health);
+			const struct dataplane *dataplane, uint64_t port_missed,
+			struct node_health *health);
 
 #endif

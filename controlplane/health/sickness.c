@@ -115,6 +115,45 @@ static bool yields_link(const struct cluster *cluster, const struct node *other)
 	       count_paths(cluster, other, HARMFUL) == 1;
 }
 
+static bool has_dead_flow(const struct cluster *cluster, const struct node *node,
+			  const struct member *member)
+{
+	return member_may_run(cluster, member) &&
+	       (node_ids_has(&node->health.dead_flows, member->node.id) ||
+		node_ids_has(&member->node.health.dead_flows, node->id));
+}
+
+static uint32_t count_dead_flows(const struct cluster *cluster, const struct node *node)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++)
+		count += has_dead_flow(cluster, node, membership_at(cluster_members(cluster), i));
+	return count;
+}
+
+/* The end with dead flows to more members gives way, or else the one with the higher id. The other
+ * end must blame it, which shows that most paths of that end work. No load explains a dead flow.
+ */
+static bool yields_flow(const struct cluster *cluster)
+{
+	const struct node *self = cluster_self(cluster);
+	const uint32_t own = count_dead_flows(cluster, self);
+
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+		uint32_t others;
+
+		if (!has_dead_flow(cluster, self, member) || member_is_sick(member) ||
+		    node_symptom_towards(&member->node, self) < BLAMING)
+			continue;
+		others = count_dead_flows(cluster, &member->node);
+		if (own > others || (own == others && self->id > member->node.id))
+			return true;
+	}
+	return false;
+}
+
 /* Returns what this node has against the member at 'index'. A path ends with the member's process,
  * so this node's record carries the blame over to the next one.
  */
@@ -242,7 +281,8 @@ void sickness_look(const struct cluster *cluster, const struct dataplane *datapl
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++)
 		symptoms[i] = find_symptom(cluster, dataplane, trials, i, health);
 	collect_paths(cluster, symptoms, &health->paths);
-	health->is_sick = (self->health.is_sick || !is_swamped) && is_accused(cluster, symptoms) &&
+	health->is_sick = (yields_flow(cluster) || ((self->health.is_sick || !is_swamped) &&
+						    is_accused(cluster, symptoms))) &&
 			  is_dispensable(cluster);
 	if (health->is_sick && !self->health.is_sick)
 		log_warning(cluster_log(cluster), "cluster",

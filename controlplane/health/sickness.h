@@ -33,7 +33,7 @@ bool sickness_judge_delays(const struct cluster *cluster, const struct dataplane
 			   uint64_t bytes_per_s, struct node_health *health);
 
 /* Puts this node's paths into 'health', and whether it is sick. 'is_swamped' says that its own
- * traffic can explain losses. It does not become sick then, because its load would only move on.
+ * traffic can explain losses. They do not make it sick then, because its load would only move on.
  */
 void sickness_look(const struct cluster *cluster, const struct dataplane *dataplane,
 		   const struct sync_trials *trials, bool is_swamped, struct node_health *health);

@@ -3,6 +3,7 @@
 #include "dataplane/core/core_peer_flow.h"
 
 #include "storage/limits.h"
+#include "storage/prng.h"
 
 /* PINGs are at least so far apart. The longer time holds while the peer answers on no flow. */
 #define ASK_MS 100u
@@ -50,10 +51,21 @@ static void take_report(struct peer_flow_test *test, uint64_t now_ms)
 	test->last_ms = now_ms;
 }
 
+/* Any fixed order has long runs of dead flows for some fault, such as a closed port or a bond. */
+static struct peer_flow draw_flow(uint16_t own_workers, uint16_t peer_workers, uint64_t seed)
+{
+	struct prng random;
+	struct peer_flow flow;
+
+	prng_init(&random, seed);
+	flow.from = (uint16_t)(prng_next(&random) % own_workers);
+	flow.to = (uint16_t)(prng_next(&random) % peer_workers);
+	return flow;
+}
+
 bool peer_flow_ask(struct peer_flow_test *test, uint16_t own_workers, uint16_t peer_workers,
 		   uint64_t now_ms)
 {
-	struct peer_flow *control = &test->flows[PEER_FLOW_CONTROL];
 	bool is_silent;
 
 	if (now_ms < test->asked_ms + ASK_MS || own_workers * peer_workers <= 1)
@@ -74,8 +86,7 @@ bool peer_flow_ask(struct peer_flow_test *test, uint16_t own_workers, uint16_t p
 	} else if (is_silent && now_ms < test->asked_ms + SILENT_MS) {
 		return false;
 	} else {
-		control->to = (uint16_t)((control->to + 1) % peer_workers);
-		control->from = (uint16_t)((control->from + (control->to == 0)) % own_workers);
+		test->flows[PEER_FLOW_CONTROL] = draw_flow(own_workers, peer_workers, now_ms);
 	}
 	test->asked_ms = now_ms;
 	return true;

@@ -22,7 +22,7 @@
 #define JITTER_MS 3u
 /* A queue is long if it delays tests by more than this. */
 #define LONG_QUEUE_MS 20u
-/* A delay counts as lasting after this many slow tests in a row. */
+/* A delay counts as lasting while recent slow tests outnumber the quick ones by this many. */
 #define LASTING_TRIALS 3u
 /* After this many slow tests in a row without a loss, a path's delay is put down to a longer route,
  * and not to congestion. A congested link that loses LOSS_HIGH passes them once in a billion times.
@@ -255,7 +255,7 @@ bool peer_path_conclude(struct peer_path *path, uint64_t now_ms)
 		return false;
 	path->shapes = 0;
 	passed = take_answers(path, &fastest_ms);
-	if (has_long_queue(path))
+	if (has_long_queue(path) && peer_path_lasting_delay_ms(path) > 0)
 		path->full_ms = path->tried_ms;
 	if (passed == 0) {
 		path->unanswered_count += wait_ms < ROUTINE_MS;

@@ -59,14 +59,14 @@ void proxy_note_silence(struct proxy *proxy, const struct proxy_request *request
 	uint32_t partition = proxy_partition_of(proxy, request);
 	uint16_t owner = route->owners[partition];
 
+	if (request->marks & PROXY_MARK_MET_RESERVATION)
+		return;
 	if (proxy->world.counters && request->deadline_ms != 0)
 		core_count(proxy->world.counters, COUNT_TCP_TIMEOUTS);
 	if (!proxy_is_impatient(proxy, request, partition) || request->deadline_ms == 0)
 		return;
 	/* A request that was never sent says nothing about its owner. */
 	if (!request->datagram->is_sent)
-		return;
-	if (request->marks & PROXY_MARK_MET_RESERVATION)
 		return;
 	begin_probe(proxy, partition);
 	/* An owner that puts a request off is alive, so its other partitions are not in doubt. */

@@ -152,10 +152,12 @@ test_the_delay_is_between_nodes_and_keeps_all_packets_in_order() {
 	echo "# the line has carried $(in_net hub cat /sys/class/net/delay/statistics/rx_packets) packets"
 }
 
-# The check at a fails with these words once c has the certificate of that folder.
+# Only the strict check at a fails, with these words once c has the certificate of that folder.
 expect_refused_certificate() {
 	cp "$1"/node.{pem,key} "$WORK/c"
-	wait_until 20 eval "! ctl a cluster check >'$WORK/check.log' && logged check '$2'"
+	wait_until 20 eval "! ctl a cluster check --strict >'$WORK/check.log' && logged check '$2'"
+	ctl a cluster check >"$WORK/check.log" || fail "the plain check fails"
+	! logged check 'all is well' || fail "the plain check says that all is well"
 }
 
 test_the_check_names_certificates_that_clients_refuse() {
@@ -170,7 +172,7 @@ test_the_check_names_certificates_that_clients_refuse() {
 	"$GODWITCTL" secure init "$WORK/other" 10.77.0.3 127.0.0.1 >"$WORK/output"
 	expect_refused_certificate "$WORK/other" 'c: its certificate comes from another CA'
 	cat "$WORK"/{secrets,other}/ca.pem >"$WORK/both.pem"
-	GODWIT_CA_FILE=$WORK/both.pem await_check 10 a
+	GODWIT_CA_FILE=$WORK/both.pem wait_until 10 eval "ctl a cluster check | grep -x 'all is well'"
 }
 
 run_tests

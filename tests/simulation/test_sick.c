@@ -154,6 +154,36 @@ static void one_end_of_a_dead_flow_gives_way(void)
 		     expect_one_end_to_give_way);
 }
 
+static struct peer_link *link_of(const struct sim *sim, uint32_t from, uint32_t to)
+{
+	const struct sim_node *node = sim->servers[from].node;
+	const uint64_t id = cluster_self_id(cluster_at(sim, to));
+
+	return sickness_link_to(node->cluster, &node->dataplane.dataplane,
+				membership_find(cluster_members(node->cluster), id));
+}
+
+SCENE(the_end_with_more_dead_flows_gives_way, .copies = 2, .node_count = 5, .worker_count = 2)
+{
+	struct sim_node *node = sim->servers[2].node;
+	struct node_health swamped = { 0 };
+
+	/* The node is needed until the flows are found. */
+	node->cluster->config.copies_min = 5;
+	sim->servers[2].sickness =
+		(struct sim_sickness){ .dead_flows = SIM_FLOW(1, 1), .spared_nodes = ~3u };
+	for (uint32_t i = 0; i < 2; i++)
+		peer_flow_report(&link_of(sim, 2, i)->flow_test, (struct peer_flow){ 1, 1 });
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	node->cluster->config.copies_min = 1;
+	sickness_look(node->cluster, &node->dataplane.dataplane, migrator_trials(node->migrator),
+		      true, &swamped);
+	CU_ASSERT(swamped.is_sick);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		CU_ASSERT_EQUAL(count_owned(sim, i) == 0, i == 2);
+}
+
 static bool has_any_symptom(struct sim *sim)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
@@ -166,6 +196,10 @@ static bool has_any_symptom(struct sim *sim)
 SCENE(a_stalled_worker_is_no_dead_flow, .copies = 1, .worker_count = 2)
 {
 	sim_stall_worker(sim, 2, 1, 12 * SECOND_US);
+	peer_flow_report(&link_of(sim, 0, 2)->flow_test, (struct peer_flow){ 1, 1 });
+	CU_ASSERT_FALSE(sim_run_for(sim, 3 * SECOND_US, has_any_symptom));
+	/* The verdict must come before the node is declared dead, as with a long cluster.probe_ms. */
+	link_of(sim, 0, 2)->flow_test.first_ms -= 2000;
 	CU_ASSERT_FALSE(sim_run_for(sim, 20 * SECOND_US, has_any_symptom));
 }
 
@@ -174,6 +208,7 @@ SCENE(lasting_errors_fail_the_check, .copies = 1, .node_count = 2, .worker_count
 {
 	kill_flow(sim);
 	sim_run_for(sim, 60 * SECOND_US, NULL);
+	CU_ASSERT(has_alarm(sim));
 	sim_mend(sim);
 	sim_run_for(sim, 8 * SECOND_US, NULL);
 	CU_ASSERT_FALSE(has_alarm(sim));
@@ -654,8 +689,11 @@ static uint64_t squeeze_old_copies(struct sim *sim, uint32_t index)
 		migrator_manager(sim->servers[index].node->migrator);
 	uint64_t bytes = 0;
 
-	sim_squeeze(sim, index, 0);
-	sim_run_for(sim, 500 * MS, NULL);
+	/* Slabs that become free meanwhile are taken too. */
+	for (uint32_t i = 0; i < 10; i++) {
+		sim_squeeze(sim, index, 0);
+		sim_run_for(sim, 50 * MS, NULL);
+	}
 	sim_relieve(sim, index);
 	for (uint32_t p = 0; p < sim->partition_count; p++)
 		bytes += spare_room_of(manager, &manager->replica[p]).bytes;
@@ -937,6 +975,36 @@ SCENE(polls_calm_down_under_overload, .copies = 2, .node_count = 16)
 	CU_ASSERT(packets < 2 * 10 * (sim->node_count - 1) / 2);
 }
 
+SCENE(missing_answers_count_only_on_a_path_with_loss, .copies = 2)
+{
+	for (uint32_t percent = 0; percent <= 20; percent += 20) {
+		for (uint32_t i = 0; i < sim->node_count; i++)
+			sim->servers[i].sickness.inbound_percent = percent;
+		for (uint32_t second = 0; second < 15; second++) {
+			link_of(sim, 0, 1)->work[0].counts.forwarded += 1000;
+			sim_run_for(sim, SECOND_US, NULL);
+		}
+		CU_ASSERT_EQUAL(has_alarm(sim), percent > 0);
+	}
+}
+
+SCENE(lost_pings_on_a_full_path_begin_no_new_copy, .copies = 2)
+{
+	const struct sim_sickness full = { .size_max = 800, .queued_us = 50000 };
+
+	add_long_datagram(sim);
+	expect_no_new_copy(sim, full, 5);
+	for (uint32_t i = 0; i < 6; i++) {
+		struct peer_link *link = link_of(sim, i % 3, (i + 1 + i / 3) % 3);
+
+		link->first = link->asked + 1;
+		link->first_ms = link->asked_ms;
+		link->asked += PEER_LINK_URGENT_MISSED_MAX / 2 + 2;
+		CU_ASSERT_EQUAL(peer_link_reach(link), PEER_UNSURE);
+	}
+	expect_no_new_copy(sim, full, 2);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -945,8 +1013,11 @@ int main(void)
 		UNIT_TEST(a_delay_excuses_no_loss),
 		UNIT_TEST(a_node_with_dead_flows_is_left_out),
 		UNIT_TEST(one_end_of_a_dead_flow_gives_way),
+		UNIT_TEST(the_end_with_more_dead_flows_gives_way),
 		UNIT_TEST(a_stalled_worker_is_no_dead_flow),
 		UNIT_TEST(lasting_errors_fail_the_check),
+		UNIT_TEST(missing_answers_count_only_on_a_path_with_loss),
+		UNIT_TEST(lost_pings_on_a_full_path_begin_no_new_copy),
 		UNIT_TEST(a_flapping_port_is_named),
 		UNIT_TEST(a_stuttering_node_is_named),
 		UNIT_TEST(a_slow_node_keeps_its_copies),

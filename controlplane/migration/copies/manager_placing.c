@@ -88,8 +88,8 @@ static bool is_usable(const struct sent_copy *copy)
 }
 
 /* On a full link, a few losses in a row silence a stream for a lease, and a new copy would only add
- * to the load. So a node that answers gets STALLED_LEASES from its last acknowledgement, or from the
- * last long queue on its path.
+ * to the load. So a node that answers gets STALLED_LEASES from its last acknowledgement. Any node
+ * that is not silent gets them from the last lasting queue on its path, which drops PINGs too.
  */
 static bool may_be_full_link(const struct replica_manager *manager, const struct sent_copy *copy)
 {
@@ -99,11 +99,12 @@ static bool may_be_full_link(const struct replica_manager *manager, const struct
 		dataplane_peer_link(manager->options.dataplane, peer->ipv4, peer->token_out);
 	const uint64_t wait_ms = (uint64_t)STALLED_LEASES *
 				 manager_times_of(manager, &peer->instance).stream_lease_ms;
-	const bool answers = member && !node_is_unfit(&member->node) &&
-			     manager_data_reach(manager, peer) == PEER_ANSWERS;
+	const enum peer_reach reach = manager_data_reach(manager, peer);
 
-	return answers && (manager->now_ms < copy->heard_ms + wait_ms ||
-			   (link && peer_path_was_full(&link->path, wait_ms)));
+	if (!member || node_is_unfit(&member->node) || reach == PEER_SILENT)
+		return false;
+	return (reach == PEER_ANSWERS && manager->now_ms < copy->heard_ms + wait_ms) ||
+	       (link && peer_path_was_full(&link->path, wait_ms));
 }
 
 static bool is_overdue(const struct replica_manager *manager, const struct sent_copy *copy)

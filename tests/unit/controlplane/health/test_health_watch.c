@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/core/core_counters.h"
 #include "tests/unit/unit.h"
 
 static void an_event_happens_until_it_was_not_counted_for_a_while(void)
@@ -175,6 +176,70 @@ static void a_backup_is_full_only_until_it_has_freed_a_reserve(void)
 	stage_end(&stage);
 }
 
+static void an_address_on_loopback_hides_no_traffic(void)
+{
+	static struct health_watch watch;
+	const struct node_address address = node_address_ipv4(0x7f000001, 7700);
+	struct core_counters sums = { 0 };
+
+	health_watch_measure_traffic(&watch, &address, &sums, 1000);
+	sums.values[COUNT_BYTES_TRANSMITTED] = 4000000000;
+	CU_ASSERT_EQUAL(health_watch_measure_traffic(&watch, &address, &sums, 3000), 2000000000);
+}
+
+/* For 100 s, an idle port misses frames in the first 'bad_s' of every ten seconds. Returns for how
+ * many seconds that is reported.
+ */
+static uint32_t count_alarms(uint32_t bad_s, uint32_t missed_per_s)
+{
+	struct outcome_watch watch = { 0 };
+	struct core_counters sums = { 0 };
+	uint32_t missed = 0, count = 0;
+
+	for (uint32_t second = 0; second < 200; second++) {
+		if (second < 100 && second % 10 < bad_s)
+			missed += missed_per_s;
+		else
+			sums.values[COUNT_STATUS_OK] += 100;
+		outcome_watch_judge_self(&watch, &sums, missed);
+		count += watch.histories[0].is_failing;
+	}
+	return count;
+}
+
+static void lasting_and_recurring_drops_are_reported(void)
+{
+	CU_ASSERT_EQUAL(count_alarms(10, 100), 104 - 5);
+	CU_ASSERT_EQUAL(count_alarms(5, 100), 104 - 34);
+	CU_ASSERT_EQUAL(count_alarms(3, 100), 0);
+	CU_ASSERT_EQUAL(count_alarms(8, 1), 0);
+}
+
+static bool raises_alarm(uint32_t counter, uint32_t per_s)
+{
+	struct outcome_watch watch = { 0 };
+	struct core_counters sums = { 0 };
+
+	for (uint32_t second = 0; second < 10; second++) {
+		sums.values[COUNT_STATUS_OK] += 200;
+		sums.values[counter] += per_s;
+		outcome_watch_judge_self(&watch, &sums, 0);
+	}
+	return watch.histories[0].is_failing;
+}
+
+static void own_drops_count_and_early_copies_do_not(void)
+{
+	CU_ASSERT(raises_alarm(COUNT_PACKET_BUFFERS_FULL, 40));
+	CU_ASSERT(raises_alarm(COUNT_DROP_FIRST + DROP_MAILBOX_FULL - 1, 40));
+	CU_ASSERT(raises_alarm(COUNT_DROP_FIRST + DROP_TX_FULL - 1, 40));
+	CU_ASSERT_FALSE(raises_alarm(COUNT_DROP_FIRST + DROP_REPLAY_IN_PROGRESS - 1, 200));
+	CU_ASSERT_FALSE(raises_alarm(COUNT_REQUESTS_REPEATED, 200));
+	/* One waiting write makes 500 attempts a second. */
+	CU_ASSERT_FALSE(raises_alarm(COUNT_REQUESTS_PUT_OFF, 500));
+	CU_ASSERT(raises_alarm(COUNT_REQUESTS_PUT_OFF, 4 * 500));
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -183,6 +248,9 @@ int main(void)
 		UNIT_TEST(a_full_node_names_the_option_that_helps),
 		UNIT_TEST(a_node_is_full_only_until_it_has_freed_a_reserve),
 		UNIT_TEST(a_backup_is_full_only_until_it_has_freed_a_reserve),
+		UNIT_TEST(an_address_on_loopback_hides_no_traffic),
+		UNIT_TEST(lasting_and_recurring_drops_are_reported),
+		UNIT_TEST(own_drops_count_and_early_copies_do_not),
 		{ NULL, NULL },
 	};
 

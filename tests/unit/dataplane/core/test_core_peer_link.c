@@ -106,6 +106,34 @@ static void a_replayed_answer_makes_no_node_silent(void)
 	}
 }
 
+static void an_idle_link_of_many_workers_gets_one_ping_a_second(void)
+{
+	struct peer_link link = { .own_workers = 32 };
+	uint32_t count = 0;
+
+	for (uint64_t ms = T0; ms < T0 + 100000; ms += 10) {
+		count += peer_link_ask(&link, 32, false, ms);
+		count += peer_flow_ask(&link.flow_test, 32, 32, ms);
+		peer_link_answered(&link, link.asked);
+	}
+	CU_ASSERT_EQUAL(count, 100);
+}
+
+/* The first port is closed, and a bond that hashes the ports has a dead leg. */
+static void a_dead_flow_among_many_is_found_in_five_seconds(void)
+{
+	struct peer_flow_test test = { 0 };
+	const struct peer_flow *control = &test.flows[PEER_FLOW_CONTROL];
+
+	peer_flow_report(&test, (struct peer_flow){ 0, 0 });
+	for (uint64_t ms = T0; ms < T0 + 5000; ms += 10) {
+		if (peer_flow_ask(&test, 32, 32, ms) && control->from != 0 &&
+		    (control->from ^ control->to) & 1)
+			peer_flow_answered(&test, peer_flow_sequence(&test, PEER_FLOW_CONTROL));
+	}
+	CU_ASSERT(peer_flow_is_dead(&test));
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -116,6 +144,8 @@ int main(void)
 		UNIT_TEST(a_late_answer_of_another_port_says_nothing),
 		UNIT_TEST(a_node_in_doubt_is_silent_after_two_seconds),
 		UNIT_TEST(a_replayed_answer_makes_no_node_silent),
+		UNIT_TEST(an_idle_link_of_many_workers_gets_one_ping_a_second),
+		UNIT_TEST(a_dead_flow_among_many_is_found_in_five_seconds),
 		{ NULL, NULL },
 	};
 

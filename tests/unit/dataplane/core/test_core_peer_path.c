@@ -58,12 +58,26 @@ static void late_answers_now_and_then_hide_no_repair(void)
 	CU_ASSERT_EQUAL(peer_path_shape(&path), PEER_SHAPE_SERIES);
 }
 
+static void only_a_lasting_queue_makes_a_path_full(void)
+{
+	struct peer_path path = { 0 };
+
+	for (uint32_t i = 0; i < 8; i++) {
+		try_path(&path, 2, 1);
+		try_path(&path, 1, 100);
+		CU_ASSERT_FALSE(peer_path_was_full(&path, 3000));
+	}
+	try_path(&path, 3, 100);
+	CU_ASSERT(peer_path_was_full(&path, 3000));
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_silent_peer_gets_tiny_pings_until_it_answers),
 		UNIT_TEST(a_delayed_path_gets_no_series_until_it_proves_longer),
 		UNIT_TEST(late_answers_now_and_then_hide_no_repair),
+		UNIT_TEST(only_a_lasting_queue_makes_a_path_full),
 		{ NULL, NULL },
 	};
 

@@ -314,6 +314,7 @@ static void a_cache_does_not_take_a_reservation_for_silence(void)
 		pass_ms(story, 5 * WIRE_RESERVATION_MS);
 		CU_ASSERT_EQUAL(second.outcome, PROXY_ANSWERED);
 		CU_ASSERT_PTR_NULL(story->host.proxy->probes[1].request.caller);
+		CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[0], "tcp_timeouts"), 0);
 		proxy_request_end(story->host.proxy, &first);
 		proxy_request_end(story->host.proxy, &second);
 		end(story);
