@@ -90,6 +90,10 @@ test_a_rolling_upgrade_with_two_copies_loses_nothing() {
 	rolling_upgrade
 }
 
+test_a_rolling_upgrade_with_four_workers_loses_nothing() {
+	rolling_upgrade --set data.workers=4
+}
+
 # In the end one node goes back, so the last release has to read the files of this one.
 test_a_rolling_upgrade_with_three_copies_and_disks_loses_nothing() {
 	PRODUCTION_SUBJECT=cluster.copies
