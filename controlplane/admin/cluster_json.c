@@ -13,6 +13,7 @@
 #include "controlplane/health/margin.h"
 #include "controlplane/health/sickness.h"
 #include "controlplane/join/contract.h"
+#include "controlplane/join/leaving.h"
 #include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
 
@@ -67,7 +68,7 @@ static json_t *self_json(const struct cluster *cluster)
 	const struct gossip *gossip = cluster_gossip(cluster);
 	const struct node *self = gossip_self(gossip);
 
-	return json_pack("{ss so so ss so so si sb ss si sb si si}", "name", self->name, "id",
+	return json_pack("{ss so so ss so so si sb ss si sb si si sb}", "name", self->name, "id",
 			 hex_json(self->id), "generation", decimal_json(self->generation), "state",
 			 node_state_name(self->state), "control", address_json(&self->control),
 			 "data", address_json(&self->data), "weight", self->weight, "serving",
@@ -75,7 +76,8 @@ static json_t *self_json(const struct cluster *cluster)
 			 "fence_waits_for", cluster_fence_waits_for(cluster), "sees_majority",
 			 cluster_sees_majority(cluster), "health",
 			 membership_health(gossip_membership(gossip)), "partitions",
-			 cluster_table_count_owned(cluster_owners(cluster), self->id));
+			 cluster_table_count_owned(cluster_owners(cluster), self->id),
+			 "handing_over", cluster_is_handing_over(cluster));
 }
 
 static json_t *refused_json(const struct bus_counters *counters)

@@ -20,7 +20,7 @@
 #define JOIN_MS_MAX 30000
 #define NEWS_MS_MAX 3000 /* for news to reach other members */
 #define LEAVE_MISSED_MAX 3
-/* A node that leaves runs for longer than this after it has given its last partition away. */
+/* A node that leaves runs for longer than this after it has given its last copy away. */
 #define LEAVE_LINGER_MS 450
 
 static enum ctl_exit no_arguments(struct ctl *ctl, int argc, char **argv)
@@ -464,7 +464,7 @@ static enum ctl_exit look_at_leave(struct ctl *ctl, struct timespec *earliest)
 	const struct timespec lingered = deadline_after_ms(LEAVE_LINGER_MS);
 	json_t *cluster;
 	enum ctl_exit code = admin_get_quietly(ctl, "/v1/cluster", &cluster);
-	bool is_leaving;
+	bool is_leaving, is_needed;
 
 	if (code == CTL_UNREACHABLE)
 		return code;
@@ -472,8 +472,9 @@ static enum ctl_exit look_at_leave(struct ctl *ctl, struct timespec *earliest)
 		return command_fail(ctl, code,
 				    "cannot see how far the node is: run godwitctl cluster status");
 	is_leaving = strncmp(json_text_at(cluster, "cluster.phase"), "le", 2) == 0;
-	*earliest = json_integer_at(cluster, "node.partitions") > 0 ? lingered
-								    : deadline_after_ms(0);
+	is_needed = json_integer_at(cluster, "node.partitions") > 0 ||
+		    json_is_true(json_object_get(json_object_get(cluster, "node"), "handing_over"));
+	*earliest = is_needed ? lingered : deadline_after_ms(0);
 	if (command_begin_progress(ctl) && is_leaving)
 		fprintf(ctl->out, "%u partitions left",
 			(unsigned)json_integer_at(cluster, "node.partitions"));

@@ -439,7 +439,8 @@ static bool save_last(struct snapshot_daemon *daemon)
 	}
 	if (error != 0)
 		log_error(daemon->options.log, "snapshot",
-			  "exits without saving: what was written since the last snapshot is lost",
+			  "exits without saving: what was written since the last snapshot is lost, "
+			  "unless a replica has it",
 			  "reason=\"%s\"", strerror(-error));
 	return error == 0;
 }

@@ -229,7 +229,8 @@ static const struct finding_kind {
 	{ "voters_changing", "problem", "The cluster is admitting a node, or choosing its voters.",
 	  "Wait a few seconds before you stop a node." },
 	{ "votes_unsaved", "problem",
-	  "A member could not write its votes to the disk, and keeps them in memory.",
+	  "A member could not write its votes to the disk. While the disks of most voters hang, "
+	  "moves and failovers wait.",
 	  "Repair the disk of its `storage.snapshot`, and start it again." },
 	{ "worker_stalled", "problem", "A worker answers no requests.",
 	  "Move other programs off its CPU, or restart the node." },

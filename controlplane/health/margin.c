@@ -27,17 +27,18 @@ static const char *describe_outage(const struct cluster *cluster)
 	return cluster_sees_majority(cluster) ? NULL : "this node reaches no majority at present";
 }
 
-/* Whether a member is suspect, has no link or has a stalled worker. What such a member can still do is not known, so no margin
- * is promised.
+/* Whether a member is suspect, has no link, has a stalled worker or cannot save its votes. What such
+ * a member can still do is not known, so no margin is promised.
  */
 static bool is_any_failing(const struct cluster *cluster)
 {
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_living_at(cluster_members(cluster), i);
 
-		if (member && (member_reported_state(cluster, member) == MEMBER_SUSPECT ||
-			       member->node.health.troubles &
-				       (NODE_TROUBLE_PORT_DOWN | NODE_TROUBLE_STALLED)))
+		if (member &&
+		    (member_reported_state(cluster, member) == MEMBER_SUSPECT ||
+		     member->node.health.troubles & (NODE_TROUBLE_PORT_DOWN | NODE_TROUBLE_STALLED |
+						     NODE_TROUBLE_VOTES_UNSAVED)))
 			return true;
 	}
 	return false;

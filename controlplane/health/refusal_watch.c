@@ -55,9 +55,13 @@ const char *refusal_advice(const struct node_refusal *refusal)
 		return "its values are too large: raise storage.value_size_max";
 	if (refusal->reason == NODE_REFUSAL_NO_MEMORY)
 		return "the key's owner or one of its replicas has no memory, which need not be "
-		       "this node: give more memory to the node that the check reports as full";
+		       "this node: give more memory to the node that the check reports as full. If "
+		       "none is full, use fewer keys at once";
 	if (refusal->reason == NODE_REFUSAL_DENIED)
 		return "its user lacks the right or the key: change users.file";
+	if (refusal->reason != NODE_REFUSAL_FORBIDDEN && is_among(refusal, " eval evalsha "))
+		return "the script passes a limit, or uses something that Godwit lacks: see its "
+		       "error, and docs/reference/resp.md";
 	if (refusal->reason != NODE_REFUSAL_FORBIDDEN)
 		return "Godwit lacks it or this use of it, and no option helps: see "
 		       "docs/reference/resp.md";

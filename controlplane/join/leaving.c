@@ -381,6 +381,12 @@ static void go_on_stopping(struct cluster *cluster)
 			    "to their replicas",
 			    "left=%u", owned_count(cluster));
 	obstacle = find_reason_to_end(cluster);
+	if (cluster_now(cluster) >= leaving->stop_at_ms && leaving->vote_until_ms == 0 &&
+	    cluster_is_in(cluster, CLUSTER_LEAVING))
+		log_warning(cluster_log(cluster), "cluster",
+			    "stops before the hand-over is complete, because the time that "
+			    "cluster.handover_ms gives is over",
+			    "left=%u", owned_count(cluster));
 	if (!obstacle)
 		leaving->vote_until_ms = 0;
 	else if (leaving->vote_until_ms == 0)
@@ -440,6 +446,11 @@ bool cluster_has_left_items_to_others(const struct cluster *cluster)
 			return false;
 	}
 	return cluster_is_in(cluster, CLUSTER_LEFT) || join_of(cluster)->leaving.is_vain;
+}
+
+bool cluster_is_handing_over(const struct cluster *cluster)
+{
+	return cluster_is_in(cluster, CLUSTER_LEAVING) && join_of(cluster)->leaving.drained_ms == 0;
 }
 
 bool cluster_is_about_to_end(const struct cluster *cluster)

@@ -49,6 +49,9 @@ bool cluster_has_left_items_to_others(const struct cluster *cluster);
 /* Whether this node is stopping, cannot hand over at present, and waits for that to change. */
 bool cluster_is_stop_blocked(const struct cluster *cluster);
 
+/* Whether this node is leaving, and the others still need its partitions, replicas or snapshot. */
+bool cluster_is_handing_over(const struct cluster *cluster);
+
 /* Whether this stopping node only waits until it no longer votes, and may end at any moment. */
 bool cluster_is_about_to_end(const struct cluster *cluster);
 

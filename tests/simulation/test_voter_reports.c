@@ -5,6 +5,7 @@
 #include "controlplane/bus/bus_transport.h"
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/health/margin.h"
 #include "tests/simulation/quiet_scenes.h"
 
 static void count_no_bus(void *context __rte_unused, struct bus_counters *counters)
@@ -166,6 +167,7 @@ QUIET_SCENE(a_node_that_cannot_save_its_votes_is_reported_and_does_not_vote, .no
 	move_to(sim, 1, 3);
 	run_ms(sim, 10000);
 	CU_ASSERT_TRUE(is_told(cluster_at(sim, 0), "votes_unsaved", "node-3 cannot save"));
+	CU_ASSERT_EQUAL(cluster_margin(cluster_at(sim, 0)).failures, 0);
 	CU_ASSERT_TRUE(json_is(sim, 0, "table", "voters", "[\"node-0\", \"node-1\", \"node-2\"]"));
 	sim->servers[3].disk->next_save = CLUSTER_SAVED;
 	sim_crash_node(sim, 3);

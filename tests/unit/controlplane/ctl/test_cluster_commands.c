@@ -8,6 +8,7 @@
 #define JOINING "{\"cluster\": {\"phase\": \"joining\"}}"
 #define LEAVING "{\"cluster\": {\"phase\": \"leaving\"}, \"node\": {\"partitions\": 3}}"
 #define DRAINED "{\"cluster\": {\"phase\": \"leaving\"}, \"node\": {\"partitions\": 0}}"
+#define COPYING "{\"cluster\": {\"phase\": \"leaving\"}, \"node\": {\"handing_over\": true}}"
 #define MEMBER "{\"cluster\": {\"phase\": \"member\", \"alive\": 3}}"
 #define REFUSED "{\"error\": {\"message\": \"this node is in a cluster already\"}}"
 #define PARTITIONS                                                                                 \
@@ -503,11 +504,9 @@ static void leave_waits_until_nobody_answers_any_more(void)
 }
 
 /* If a busy machine delays the second look, the node could have left meanwhile. So the test has several tries. */
-static void leave_does_not_take_a_crash_for_its_end(void)
+static bool is_crash_told(const char *last_look)
 {
-	static const struct fake_step steps[] = { LEAVE_STEP,
-						  LOOK(200, LEAVING, FAKE_GONE, 1),
-						  { 0 } };
+	const struct fake_step steps[] = { LEAVE_STEP, LOOK(200, last_look, FAKE_GONE, 1), { 0 } };
 	bool is_told = false;
 	struct ctl_run run;
 
@@ -516,7 +515,13 @@ static void leave_does_not_take_a_crash_for_its_end(void)
 		is_told = run.code == CTL_UNKNOWN && strstr(run.err, "still had partitions");
 		ctl_run_fini(&run);
 	}
-	CU_ASSERT(is_told);
+	return is_told;
+}
+
+static void leave_does_not_take_a_crash_for_its_end(void)
+{
+	CU_ASSERT(is_crash_told(LEAVING));
+	CU_ASSERT(is_crash_told(COPYING));
 }
 
 static void leave_takes_one_look_without_an_answer_for_none(void)
