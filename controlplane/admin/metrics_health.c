@@ -78,13 +78,14 @@ static void write_sick_members(const struct cluster *cluster, struct metrics_tex
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
 		const enum peer_symptom symptom = sickness_of(cluster, member);
+		const struct sickness_words *words;
 
-		if (symptom != PEER_SOUND)
-			metrics_print(
-				text,
-				"godwit_member_sick{member=\"%s\",symptom=\"%s\",cause=\"%s\"} 1\n",
-				member->node.name, sickness_words(symptom)->symptom,
-				sickness_words(symptom)->cause);
+		if (symptom == PEER_SOUND)
+			continue;
+		words = sickness_words(symptom, sickness_dead_flows(cluster, &member->node) > 0);
+		metrics_print(text,
+			      "godwit_member_sick{member=\"%s\",symptom=\"%s\",cause=\"%s\"} 1\n",
+			      member->node.name, words->symptom, words->cause);
 	}
 }
 

@@ -41,6 +41,7 @@ static void look_at_health(struct watch_daemon *daemon, bool lacks_room_for_move
 		.traits = traits,
 		.refusals = front_daemon_refusals(o->front),
 		.is_stalled = node_watch_is_stalled(daemon->node),
+		.refuses_clients = node_watch_refuses_clients(daemon->node),
 		.is_snapshot_failing = snapshot_daemon_is_failing(o->snapshots),
 		.lacks_room_for_moves = lacks_room_for_moves,
 		.now_ms = world_now_ms(o->facts.world),

@@ -14,7 +14,7 @@
 static void check_links(struct findings *f, enum peer_symptom symptom, const bool *is_skipped)
 {
 	const struct membership *members = cluster_members(f->cluster);
-	const struct sickness_words *words = sickness_words(symptom);
+	const struct sickness_words *words = NULL;
 	const char *ends[2] = { "", "" };
 	uint32_t count = 0;
 	char more[48] = "";
@@ -29,11 +29,15 @@ static void check_links(struct findings *f, enum peer_symptom symptom, const boo
 				continue;
 			ends[0] = a->node.name;
 			ends[1] = b->node.name;
+			words = sickness_words(
+				symptom,
+				node_ids_has(&a->node.health.dead_flows, b->node.id) ||
+					node_ids_has(&b->node.health.dead_flows, a->node.id));
 		}
 	}
 	if (count > 1)
 		snprintf(more, sizeof(more), ", and on %u more of its links", count - 1);
-	if (count > 0)
+	if (words)
 		cluster_check_notice(f, "link_sick",
 				     "%s %s between %s and %s%s. The likely cause is %s: %s",
 				     words->network, words->symptom, ends[0], ends[1], more,
@@ -55,6 +59,18 @@ static void check_flows(struct findings *f, const struct node *node)
 					name));
 }
 
+static void report_sick(struct findings *f, const struct member *member, enum peer_symptom symptom)
+{
+	const struct sickness_words *words =
+		sickness_words(symptom, sickness_dead_flows(f->cluster, &member->node) > 0);
+
+	cluster_check_found(f, "member_sick", "%s %s on %s%s. The likely cause is %s: %s",
+			    member->node.name, words->symptom, words->network,
+			    member_is_sick(member) ? ", so it gives its partitions and clients away"
+						   : "",
+			    words->cause, words->remedy);
+}
+
 void cluster_check_paths(struct findings *f)
 {
 	bool is_skipped[NODE_COUNT_MAX] = { false };
@@ -65,14 +81,7 @@ void cluster_check_paths(struct findings *f)
 
 		is_skipped[i] = !member || symptom != PEER_SOUND;
 		if (member && symptom != PEER_SOUND)
-			cluster_check_found(
-				f, "member_sick", "%s %s on %s%s. The likely cause is %s: %s",
-				member->node.name, sickness_words(symptom)->symptom,
-				sickness_words(symptom)->network,
-				member_is_sick(member)
-					? ", so it gives its partitions and clients away"
-					: "",
-				sickness_words(symptom)->cause, sickness_words(symptom)->remedy);
+			report_sick(f, member, symptom);
 		if (member)
 			check_flows(f, &member->node);
 	}
@@ -90,10 +99,37 @@ static void add_place(char *text, size_t size, const char *from, const char *to)
 		snprintf(text + at, size - at, "%s from %s to %s", at ? "," : "", from, to);
 }
 
+/* Names the member that the most others fail to reach, unless there is a tie or only one does. */
+static void name_suspect(struct findings *f, char *text, size_t size)
+{
+	const uint32_t end = membership_index_end(cluster_members(f->cluster));
+	uint32_t most = 1;
+
+	for (uint32_t i = 0; i < end; i++) {
+		const struct member *to = membership_at(cluster_members(f->cluster), i);
+		uint32_t count = 0;
+
+		for (uint32_t j = 0; to && j < end; j++) {
+			const struct member *from = cluster_check_living(f, j);
+
+			count += from && from != to &&
+				 node_ids_has(&from->node.health.failing, to->node.id);
+		}
+		if (count == most)
+			text[0] = '\0';
+		if (count > most) {
+			most = count;
+			snprintf(text, size, ". Begin with %s, to which %u such links lead",
+				 to->node.name, count);
+		}
+	}
+}
+
 void cluster_check_outcomes(struct findings *f)
 {
 	const struct membership *members = cluster_members(f->cluster);
 	char places[CLUSTER_PROBLEM_SIZE] = "", name[NODE_NAME_SIZE];
+	char suspect[2 * NODE_NAME_SIZE] = "";
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < membership_index_end(members); i++) {
@@ -106,10 +142,16 @@ void cluster_check_outcomes(struct findings *f)
 					  membership_name(members, failing->ids[k], name));
 		}
 	}
+	if (count > 1)
+		name_suspect(f, suspect, sizeof(suspect));
 	if (count > 0)
 		cluster_check_found(
 			f, "requests_failing",
 			"many requests fail, time out or have to be repeated%s%s: check "
-			"the network, the CPUs and the load of these nodes",
-			places, count > PLACES_MAX ? ", and elsewhere" : "");
+			"the network, the CPUs, the load and the number of connections of these "
+			"nodes%s%s",
+			places, count > PLACES_MAX ? ", and elsewhere" : "", suspect,
+			count > 1 ? ". A healthy node is named too if it waits for an owner or a "
+				    "replica on a faulty one"
+				  : "");
 }

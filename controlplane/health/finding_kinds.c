@@ -82,14 +82,15 @@ static const struct finding_kind {
 	  "`--strict`.",
 	  "Check its host and its network." },
 	{ "flow_dead", "notice", "Two members reach each other only on some pairs of UDP ports.",
-	  "Look for a dead leg of a bond, a dead one of several equal routes, or a firewall." },
+	  "Look for a dead leg of a bond, a dead one of several equal routes, or a firewall. The "
+	  "log of one end names the ports." },
 	{ "forked", "problem",
 	  "There are two clusters, because nodes have gone on from old files or after their "
 	  "removal. Both sides may report it.",
 	  "Choose the side that lacks your clients' writes. Stop its nodes, move their "
 	  "snapshots and files of votes away, and start them again. That gives up the writes "
 	  "that only this side has." },
-	{ "full", "problem", "A node has no room, so writes are refused.",
+	{ "full", "problem", "A node has no room, and has refused a write in the last 30 seconds.",
 	  "Delete items, add a node, raise the option that the text names, or set "
 	  "`storage.eviction: on`." },
 	{ "handover_no_room", "notice",
@@ -132,7 +133,7 @@ static const struct finding_kind {
 	{ "member_fenced", "problem", "A member runs, but does not serve yet.",
 	  "Wait a few seconds, and then run the check at that member." },
 	{ "member_sick", "problem", "A member's network loses frames or stalls copies.",
-	  "Repair its cable, MTU or offload. It needs no restart." },
+	  "Repair the likely cause that the text names. It needs no restart." },
 	{ "member_suspect", "problem", "A member does not answer, or its process has ended.",
 	  "Wait a few seconds, or start it again." },
 	{ "member_too_old", "problem", "A member's release is too old for this one.",
@@ -180,9 +181,10 @@ static const struct finding_kind {
 	{ "rebalancing", "problem", "Partitions are moving, or wait for their turn.",
 	  "Stop no node until `godwitctl migrations` shows none." },
 	{ "requests_failing", "problem",
-	  "Many requests fail, time out or have to be repeated, at a node or between two.",
+	  "Many requests fail, time out or have to be repeated, at a node or between two. "
+	  "Connections that are refused at `tcp.connections` count too.",
 	  "Follow the other findings. Without any, check the network, the CPUs and the load of "
-	  "the named nodes." },
+	  "the named nodes. A healthy node is named too if it waits for a faulty one." },
 	{ "secret_file_unusable", "advice",
 	  "A changed file with secrets cannot be used, so its former content stays in force.",
 	  "Repair the file before the node's next start." },

@@ -83,10 +83,9 @@ const struct limit_row limit_rows[] = {
 	  "the memory for HTTP is in use, so requests are refused and connections closed: find the "
 	  "slow clients in the log, or raise admin.extra_memory",
 	  NULL },
-	{ "memcached_connections_full", 1, 0, 1, LIMIT_BIT(14), "memcached.connections",
-	  "memcached",
-	  "there are too many connections, so new ones are refused: raise tcp.connections "
-	  "and the limit of open files, or set tcp.idle_ms",
+	{ "memcached_connections_full", 1, 0, 1, LIMIT_BIT(14), "tcp.connections", "tcp",
+	  "there are too many connections of Redis and memcached clients together, so new ones are "
+	  "refused: raise tcp.connections and the limit of open files, or set tcp.idle_ms",
 	  NULL },
 	{ "member_refused_full", 1, 1, 1, LIMIT_BIT(15), NULL, "cluster",
 	  "the table of members is full, so new nodes stay unknown: run godwitctl cluster remove "

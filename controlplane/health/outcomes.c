@@ -38,7 +38,7 @@ static const uint8_t costs[CORE_COUNTER_COUNT] = {
 	[COUNT_STATUS_TOO_FEW_COPIES] = COST_FAILED, [COUNT_PACKET_BUFFERS_FULL] = COST_REPEATED,
 	[COUNT_WRITES_SHED] = COST_REPEATED,         [DROPPED(MAILBOX_FULL)] = COST_REPEATED,
 	[DROPPED(TX_FULL)] = COST_REPEATED,          [DROPPED(FORWARD_NO_PEER)] = COST_REPEATED,
-
+	[DROPPED(REPLAY_EVICTED)] = COST_REPEATED,
 };
 
 static int count_bad(uint64_t seconds, uint32_t window_s)
@@ -47,10 +47,10 @@ static int count_bad(uint64_t seconds, uint32_t window_s)
 }
 
 static void add_second(struct outcome_history *history, int64_t requests, int64_t cost,
-		       bool has_stalled)
+		       bool is_blocked)
 {
 	const int64_t excess = history->excess + cost - requests;
-	const bool is_bad = has_stalled || (cost > requests && excess >= EXCESS_MIN);
+	const bool is_bad = is_blocked || (cost > requests && excess >= EXCESS_MIN);
 
 	history->excess = (int16_t)MAX(0, MIN(excess, EXCESS_MIN));
 	history->bad_seconds = history->bad_seconds << 1 | is_bad;
@@ -70,7 +70,7 @@ static void add_second(struct outcome_history *history, int64_t requests, int64_
 }
 
 void outcome_watch_judge_self(struct outcome_watch *watch, const struct core_counters *sums,
-			      uint64_t port_missed)
+			      uint64_t port_missed, bool refuses_clients)
 {
 	uint64_t operations = 0, cost = COST_REPEATED * port_missed;
 
@@ -81,7 +81,7 @@ void outcome_watch_judge_self(struct outcome_watch *watch, const struct core_cou
 		operations += sums->values[i];
 	operations += sums->values[COUNT_FORWARD_REPLIES];
 	add_second(&watch->histories[0], (int64_t)(operations - watch->operations),
-		   (int64_t)(cost - watch->cost), false);
+		   (int64_t)(cost - watch->cost), refuses_clients);
 	watch->operations = operations;
 	watch->cost = cost;
 }
@@ -111,7 +111,7 @@ static void look_at_link(struct outcome_history *history, struct peer_link *link
 
 void outcome_watch_look(struct outcome_watch *watch, const struct cluster *cluster,
 			const struct dataplane *dataplane, uint64_t port_missed,
-			struct node_health *health)
+			bool refuses_clients, struct node_health *health)
 {
 	const struct membership *members = cluster_members(cluster);
 	struct core_counters sums;
@@ -123,7 +123,7 @@ void outcome_watch_look(struct outcome_watch *watch, const struct cluster *clust
 		const bool was_failing = history->is_failing;
 
 		if (i == 0)
-			outcome_watch_judge_self(watch, &sums, port_missed);
+			outcome_watch_judge_self(watch, &sums, port_missed, refuses_clients);
 		else
 			look_at_link(history, sickness_link_to(cluster, dataplane, member));
 		if (!member)

@@ -34,13 +34,15 @@ struct outcome_watch {
 	uint64_t cost;
 };
 
-/* Judges this node's last second by its counters, and by the frames that its port has missed. */
+/* Judges this node's last second by its counters, and by the frames that its port has missed.
+ * 'refuses_clients' makes the second bad under any load, because a refused client sends no requests.
+ */
 void outcome_watch_judge_self(struct outcome_watch *watch, const struct core_counters *sums,
-			      uint64_t port_missed);
+			      uint64_t port_missed, bool refuses_clients);
 
 /* Fills health->failing, and logs its changes. Call it once a second. */
 void outcome_watch_look(struct outcome_watch *watch, const struct cluster *cluster,
 			const struct dataplane *dataplane, uint64_t port_missed,
-			struct node_health *health);
+			bool refuses_clients, struct node_health *health);
 
 #endif

@@ -92,15 +92,23 @@ bool sickness_judge_delays(const struct cluster *cluster, const struct dataplane
 }
 
 /* A dead flow makes the path lossy at both ends, although only one may have work for that flow. */
-static void look_at_flows(const struct node *self, const struct node *other, struct peer_link *link,
-			  struct node_health *health)
+static void look_at_flows(const struct cluster *cluster, const struct node *other,
+			  struct peer_link *link, struct node_health *health)
 {
+	const struct node *self = cluster_self(cluster);
+	const struct peer_flow flow = link->flow_test.flows[PEER_FLOW_SUSPECT];
 	const bool is_dead = peer_flow_is_dead(&link->flow_test);
 
 	if ((self->health.troubles | other->health.troubles) & NODE_TROUBLE_STALLED)
 		return;
 	if (is_dead)
 		node_ids_add(&health->dead_flows, other->id);
+	if (node_ids_has(&health->dead_flows, other->id) &&
+	    !node_ids_has(&self->health.dead_flows, other->id))
+		log_warning(cluster_log(cluster), "cluster",
+			    "a flow between two UDP ports is dead: see godwitctl cluster check",
+			    "node=%s own_port=%d peer_port=%d", other->name,
+			    self->data.port + flow.from, other->data.port + flow.to);
 	if (is_dead || node_ids_has(&other->health.dead_flows, self->id))
 		peer_path_note_dead_flow(&link->path);
 }
@@ -123,7 +131,7 @@ static bool has_dead_flow(const struct cluster *cluster, const struct node *node
 		node_ids_has(&member->node.health.dead_flows, node->id));
 }
 
-static uint32_t count_dead_flows(const struct cluster *cluster, const struct node *node)
+uint32_t sickness_dead_flows(const struct cluster *cluster, const struct node *node)
 {
 	uint32_t count = 0;
 
@@ -138,7 +146,7 @@ static uint32_t count_dead_flows(const struct cluster *cluster, const struct nod
 static bool yields_flow(const struct cluster *cluster)
 {
 	const struct node *self = cluster_self(cluster);
-	const uint32_t own = count_dead_flows(cluster, self);
+	const uint32_t own = sickness_dead_flows(cluster, self);
 
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
@@ -147,7 +155,7 @@ static bool yields_flow(const struct cluster *cluster)
 		if (!has_dead_flow(cluster, self, member) || member_is_sick(member) ||
 		    node_symptom_towards(&member->node, self) < BLAMING)
 			continue;
-		others = count_dead_flows(cluster, &member->node);
+		others = sickness_dead_flows(cluster, &member->node);
 		if (own > others || (own == others && self->id > member->node.id))
 			return true;
 	}
@@ -174,7 +182,7 @@ static enum peer_symptom find_symptom(const struct cluster *cluster,
 	if (!link)
 		return earlier >= BLAMING ? earlier : PEER_SOUND;
 	path = &link->path;
-	look_at_flows(self, &member->node, link, health);
+	look_at_flows(cluster, &member->node, link, health);
 	if (earlier == PEER_LOSSY_ALONE)
 		peer_path_inherit_blame(path);
 	if (peer_symptom_without_blame(node_symptom_towards(&member->node, self)) == PEER_LOSSY)
@@ -319,8 +327,13 @@ enum peer_symptom sickness_of(const struct cluster *cluster, const struct member
 	return counts[PEER_LOSES_SERIES] >= 2 ? PEER_LOSES_SERIES : PEER_SOUND;
 }
 
-const struct sickness_words *sickness_words(enum peer_symptom symptom)
+const struct sickness_words *sickness_words(enum peer_symptom symptom, bool is_flow_dead)
 {
+	static const struct sickness_words dead_flow = {
+		"loses many frames", "the data network",
+		"a firewall, a dead leg of a bond or a dead route",
+		"test the pair of UDP ports that the log of one end names"
+	};
 	static const struct sickness_words words[] = {
 		[PEER_LOSES_SERIES] = { "loses series of datagrams", "the data network",
 					"a faulty offload or generic XDP",
@@ -338,5 +351,5 @@ const struct sickness_words *sickness_words(enum peer_symptom symptom)
 	};
 
 	assert(symptom != PEER_SOUND && symptom < RTE_DIM(words));
-	return &words[symptom];
+	return symptom == PEER_LOSSY && is_flow_dead ? &dead_flow : &words[symptom];
 }

@@ -49,7 +49,10 @@ struct sickness_words {
 	const char *remedy;
 };
 
+/* Counts the running members with which the node has a dead flow, whichever end has found it. */
+uint32_t sickness_dead_flows(const struct cluster *cluster, const struct node *node);
+
 /* 'symptom' is a result of sickness_of() or nodes_symptom(), and not PEER_SOUND. */
-const struct sickness_words *sickness_words(enum peer_symptom symptom);
+const struct sickness_words *sickness_words(enum peer_symptom symptom, bool is_flow_dead);
 
 #endif

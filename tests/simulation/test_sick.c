@@ -182,6 +182,7 @@ SCENE(the_end_with_more_dead_flows_gives_way, .copies = 2, .node_count = 5, .wor
 	sim_run_for(sim, 15 * SECOND_US, NULL);
 	for (uint32_t i = 0; i < sim->node_count; i++)
 		CU_ASSERT_EQUAL(count_owned(sim, i) == 0, i == 2);
+	CU_ASSERT(is_only_problem(sim, "The likely cause is a firewall"));
 }
 
 static bool has_any_symptom(struct sim *sim)

@@ -201,7 +201,7 @@ static uint32_t count_alarms(uint32_t bad_s, uint32_t missed_per_s)
 			missed += missed_per_s;
 		else
 			sums.values[COUNT_STATUS_OK] += 100;
-		outcome_watch_judge_self(&watch, &sums, missed);
+		outcome_watch_judge_self(&watch, &sums, missed, false);
 		count += watch.histories[0].is_failing;
 	}
 	return count;
@@ -223,7 +223,7 @@ static bool raises_alarm(uint32_t counter, uint32_t per_s)
 	for (uint32_t second = 0; second < 10; second++) {
 		sums.values[COUNT_STATUS_OK] += 200;
 		sums.values[counter] += per_s;
-		outcome_watch_judge_self(&watch, &sums, 0);
+		outcome_watch_judge_self(&watch, &sums, 0, false);
 	}
 	return watch.histories[0].is_failing;
 }
@@ -233,11 +233,24 @@ static void own_drops_count_and_early_copies_do_not(void)
 	CU_ASSERT(raises_alarm(COUNT_PACKET_BUFFERS_FULL, 40));
 	CU_ASSERT(raises_alarm(COUNT_DROP_FIRST + DROP_MAILBOX_FULL - 1, 40));
 	CU_ASSERT(raises_alarm(COUNT_DROP_FIRST + DROP_TX_FULL - 1, 40));
+	CU_ASSERT(raises_alarm(COUNT_DROP_FIRST + DROP_REPLAY_EVICTED - 1, 40));
 	CU_ASSERT_FALSE(raises_alarm(COUNT_DROP_FIRST + DROP_REPLAY_IN_PROGRESS - 1, 200));
 	CU_ASSERT_FALSE(raises_alarm(COUNT_REQUESTS_REPEATED, 200));
 	/* One waiting write makes 500 attempts a second. */
 	CU_ASSERT_FALSE(raises_alarm(COUNT_REQUESTS_PUT_OFF, 500));
 	CU_ASSERT(raises_alarm(COUNT_REQUESTS_PUT_OFF, 4 * 500));
+}
+
+static void refused_clients_count_under_any_load(void)
+{
+	struct outcome_watch watch = { 0 };
+	struct core_counters sums = { 0 };
+
+	for (uint32_t second = 1; second <= 20; second++) {
+		sums.values[COUNT_STATUS_OK] += 1000000;
+		outcome_watch_judge_self(&watch, &sums, 0, second <= 10);
+		CU_ASSERT_EQUAL(watch.histories[0].is_failing, second >= 6 && second < 15);
+	}
 }
 
 int main(void)
@@ -251,6 +264,7 @@ int main(void)
 		UNIT_TEST(an_address_on_loopback_hides_no_traffic),
 		UNIT_TEST(lasting_and_recurring_drops_are_reported),
 		UNIT_TEST(own_drops_count_and_early_copies_do_not),
+		UNIT_TEST(refused_clients_count_under_any_load),
 		{ NULL, NULL },
 	};
 
