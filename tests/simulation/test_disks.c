@@ -16,7 +16,8 @@ static void files_count_and_losses_are_told(void)
 {
 	uint64_t restored = 0, told = 0;
 
-	for (uint64_t seed = 1; seed <= 8; seed++) {
+	/* Few seeds lose a write, so the sample goes on until one has. */
+	for (uint64_t seed = 1; seed <= (told > 0 ? 8 : 100); seed++) {
 		const struct sim_counts counts =
 			run(&(struct sim_options){ .seed = seed,
 						   .copies = 2 + seed % 2,

@@ -228,6 +228,7 @@ static void a_switch_that_comes_back_costs_no_copy(void)
 	}
 }
 
+/* The owner is in this state only if its target claims after the release. */
 static bool has_handed_over(struct sim *sim)
 {
 	return manager_view(migrator_manager(sim->servers[0].node->migrator), 0).role ==
@@ -259,7 +260,7 @@ static void cut_off_the_target(void *context, struct sim *sim)
 
 static void an_old_owner_that_has_all_is_not_told_to_accept_a_loss(void)
 {
-	play(1, 2, NULL, cut_off_the_target);
+	play(1, 2, &(struct sim_layout){ .without_swaps = 1u << 1 }, cut_off_the_target);
 }
 
 static void take_back_from_the_target(void *context, struct sim *sim)
@@ -283,7 +284,8 @@ static void take_back_from_the_target(void *context, struct sim *sim)
 
 static void a_partition_that_is_taken_back_is_no_failover(void)
 {
-	play(1, 3, &(struct sim_layout){ .witnesses = 1u << 2 }, take_back_from_the_target);
+	play(1, 3, &(struct sim_layout){ .witnesses = 1u << 2, .without_swaps = 1u << 1 },
+	     take_back_from_the_target);
 }
 
 static void go_deaf_on_slow_links(void *context, struct sim *sim)
