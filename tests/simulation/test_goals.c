@@ -93,7 +93,7 @@ SCENE(a_node_that_joins_gets_its_share_by_one_copy_each, .copies = 2, .node_coun
 }
 
 #define JOIN_WITH_DISKS                                                                            \
-	.faults = SIM_FAULT_SNAPSHOT, .is_every_fault = true, .copies = 2, .node_count = 4,        \
+	.faults = SIM_FAULT_SNAPSHOT, .is_every_fault = true, .node_count = 4,                     \
 	.partition_count = 64, .worker_count = 1, .is_auto = true, .layout = &fourth_away
 
 static uint64_t saves_at(const struct sim *sim, uint32_t index)
@@ -131,7 +131,7 @@ static uint64_t join_slowly(struct sim *sim)
 	return saves;
 }
 
-SCENE(the_moves_of_a_join_share_one_save, JOIN_WITH_DISKS)
+static void expect_one_save(struct sim *sim)
 {
 	uint64_t saves = join_slowly(sim);
 
@@ -141,16 +141,39 @@ SCENE(the_moves_of_a_join_share_one_save, JOIN_WITH_DISKS)
 	CU_ASSERT_EQUAL(saves_at(sim, 3), saves + 1);
 }
 
-SCENE(no_save_waits_for_a_plan_when_a_former_owner_has_failed, JOIN_WITH_DISKS)
+SCENE(the_moves_of_a_join_share_one_save, JOIN_WITH_DISKS, .copies = 1)
+{
+	expect_one_save(sim);
+}
+
+SCENE(a_join_with_replicas_is_saved_once, JOIN_WITH_DISKS, .copies = 2)
+{
+	expect_one_save(sim);
+}
+
+static void expect_save_after_failure(struct sim *sim)
 {
 	uint64_t saves = join_slowly(sim);
+	uint32_t giver = 0;
 
+	for (uint32_t i = 1; i < 3; i++)
+		giver = owned_by(sim, i) < owned_by(sim, giver) ? i : giver;
 	set_rate(sim, 500);
-	sim_crash_node(sim, 1);
+	sim_crash_node(sim, giver);
 	wait_s(sim, 8);
 	CU_ASSERT(placement_expects_moves(cluster_at(sim, 3)));
 	CU_ASSERT(saves_at(sim, 3) > saves);
 	set_rate(sim, 0);
+}
+
+SCENE(no_save_waits_for_a_plan_when_a_former_owner_has_failed, JOIN_WITH_DISKS, .copies = 1)
+{
+	expect_save_after_failure(sim);
+}
+
+SCENE(a_join_with_replicas_is_saved_when_a_former_owner_has_failed, JOIN_WITH_DISKS, .copies = 2)
+{
+	expect_save_after_failure(sim);
 }
 
 SCENE(an_earlier_request_does_not_count_for_a_node_that_has_missed_it, .node_count = 3)
@@ -397,6 +420,8 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_node_that_joins_gets_its_share_by_one_copy_each),
 		UNIT_TEST(the_moves_of_a_join_share_one_save),
+		UNIT_TEST(a_join_with_replicas_is_saved_once),
+		UNIT_TEST(a_join_with_replicas_is_saved_when_a_former_owner_has_failed),
 		UNIT_TEST(no_save_waits_for_a_plan_when_a_former_owner_has_failed),
 		UNIT_TEST(an_earlier_request_does_not_count_for_a_node_that_has_missed_it),
 		UNIT_TEST(nobody_lacks_a_share_where_there_are_too_few_partitions),
