@@ -208,7 +208,8 @@ static bool is_accused(const struct cluster *cluster, const enum peer_symptom *s
 			continue;
 		accuses = node_symptom_towards(&member->node, self) >= BLAMING;
 		suffers = accuses || symptoms[i] >= HARMFUL;
-		if (accuses && yields_link(cluster, &member->node))
+		if (accuses && !has_dead_flow(cluster, self, member) &&
+		    yields_link(cluster, &member->node))
 			return true;
 		/* A witness need not be on the data network. */
 		count += suffers || nodes_are_linked(self, &member->node);

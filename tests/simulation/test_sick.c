@@ -82,6 +82,15 @@ static void run_sick_nodes(uint64_t first, uint64_t last)
 	}
 }
 
+/* In this seed, work meets the dead flow to one peer later than that to the other. */
+static void a_healthy_end_does_not_give_way_first(void)
+{
+	struct sim_options options = { .seed = 12000102 };
+
+	sick_node_choose(&options);
+	run(&options);
+}
+
 static void senders_fall_back(void)
 {
 	run_sick_nodes(SIM_LOSES_FULL_FRAMES, SIM_LOSES_SERIES);
@@ -172,9 +181,9 @@ SCENE(the_end_with_more_dead_flows_gives_way, .copies = 2, .node_count = 5, .wor
 	node->cluster->config.copies_min = 5;
 	sim->servers[2].sickness =
 		(struct sim_sickness){ .dead_flows = SIM_FLOW(1, 1), .spared_nodes = ~3u };
-	for (uint32_t i = 0; i < 2; i++)
-		peer_flow_report(&link_of(sim, 2, i)->flow_test, (struct peer_flow){ 1, 1 });
+	peer_flow_report(&link_of(sim, 2, 0)->flow_test, (struct peer_flow){ 1, 1 });
 	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT(peer_flow_is_dead(&link_of(sim, 2, 1)->flow_test));
 	node->cluster->config.copies_min = 1;
 	sickness_look(node->cluster, &node->dataplane.dataplane, migrator_trials(node->migrator),
 		      true, &swamped);
@@ -1010,6 +1019,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(senders_fall_back),
+		UNIT_TEST(a_healthy_end_does_not_give_way_first),
 		UNIT_TEST(a_lossy_node_is_left_out_and_returns),
 		UNIT_TEST(a_delay_excuses_no_loss),
 		UNIT_TEST(a_node_with_dead_flows_is_left_out),
