@@ -43,21 +43,21 @@ test_each_worker_has_a_mover_that_may_use_all_cpus() {
 	expect_equal "CPUs of the movers" "$(cpus_of_movers a | xargs)" "$all $all"
 }
 
-# expect_two_saves COMMAND...: no member saves more often because of the command.
-expect_two_saves() {
+# expect_saves NODE COUNT COMMAND...: the command makes that node save so often, and no other member.
+expect_saves() {
 	local node count
 	local -A before
 	await_saves 30 a b c
 	for node in "${PRODUCTION_HOSTS[@]}"; do
 		before[$node]=$(saves_of "$node" | wc -l)
 	done
-	"$@"
+	"${@:3}"
 	await_check 120 "${PRODUCTION_HOSTS[@]}"
 	await_saves 30 "${PRODUCTION_HOSTS[@]}"
 	for node in "${PRODUCTION_HOSTS[@]}"; do
 		count=$(($(saves_of "$node" | wc -l) - ${before[$node]}))
 		echo "# $node has saved $count times"
-		[ $count -ge 1 ] && [ $count -le 2 ] || fail "$node has saved $count times"
+		expect_equal "saves of $node" $count "$([ "$node" = "$1" ] && echo "$2" || echo 0)"
 	done
 }
 
@@ -66,15 +66,15 @@ restart_b() {
 	production_start b
 }
 
-test_a_restart_makes_each_node_save_twice_at_most() {
+test_a_restart_makes_no_other_node_save() {
 	form_limited 100mbit 150000
-	expect_two_saves restart_b
+	expect_saves b 0 restart_b
 }
 
-test_a_join_makes_each_node_save_twice_at_most() {
+test_a_join_makes_no_other_node_save() {
 	PRODUCTION_HOSTS+=(d)
 	form_limited 100mbit 150000
-	expect_two_saves production_start d
+	expect_saves d 1 production_start d
 }
 
 run_tests

@@ -91,7 +91,7 @@ test_a_rolling_upgrade_with_two_copies_loses_nothing() {
 }
 
 test_a_rolling_upgrade_with_four_workers_loses_nothing() {
-	rolling_upgrade --set data.workers=4
+	rolling_upgrade --set data.workers=4 --set node.memory_max=2G
 }
 
 # In the end one node goes back, so the last release has to read the files of this one.

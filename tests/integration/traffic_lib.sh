@@ -67,19 +67,18 @@ generate() {
 	in_net hub "$BUILD/godwit-bench" --server 10.77.0.1 --admin "$LOGIN_ADMIN" --follow-map --quiet "$@"
 }
 
-# has_saved_all NODE...: whether each one's file has all its partitions, and no save is under way.
-has_saved_all() {
-	local node owned
+# is_none_saving NODE...
+is_none_saving() {
+	local node
 	for node in "$@"; do
-		owned=$(ctl "$node" -o json partitions | grep -c "\"owner\": \"$node\"")
-		api "$node" GET /v1/snapshot/local | tr -d ' \n' | grep -q "\"state\":\"idle\".*\"partitions\":${owned}[,}]" || { sleep 0.3 && return 1; }
+		api "$node" GET /v1/snapshot/local | tr -d ' \n' | grep -q '"state":"idle"' || { sleep 0.3 && return 1; }
 	done
 }
 
-# await_saves SECONDS NODE...: a node that has only given partitions away begins its save 2 s later, and nothing shows that before.
+# await_saves SECONDS NODE...: if a change of partitions causes a save, it begins 2 s later, and nothing shows that before.
 await_saves() {
 	sleep 3
-	wait_until "$1" has_saved_all "${@:2}"
+	wait_until "$1" is_none_saving "${@:2}"
 }
 
 has_replaced_c() {
