@@ -131,8 +131,8 @@ struct snapshot_scheduler {
 	uint64_t givers
 		[PARTITION_COUNT_MAX]; /* the last other node that owned each partition; 0 = none */
 	bool has_save_due[PARTITION_COUNT_MAX]; /* See struct manager_view. */
-	uint64_t note_at_ms;           /* earliest */
-	bool is_marked;                /* the file says that it is outdated */
+	uint64_t note_at_ms;                    /* earliest */
+	bool is_marked;                         /* the file says that it is outdated */
 	uint64_t versions[PARTITION_COUNT_MAX]; /* the file has all writes up to these */
 	uint64_t versions_planned[PARTITION_COUNT_MAX];
 	struct snapshot_watch watch;

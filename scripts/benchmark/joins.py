@@ -62,10 +62,11 @@ def join_godwit(run: Run) -> Figures:
         return all(sum(role) >= len(places) // 4 for role in zip(*places))
 
     sizes = {"data.workers": run.workers[0] if run.workers else 1}
-    options = {"data.port.kind": "socket", "data.address": f"{DATA_HOSTS[3]}/24", **sizes}
+    options: dict[str, object] = {"data.port.kind": "socket", "data.address": f"{DATA_HOSTS[3]}/24", **sizes}
     with godwit(run, 3, sizes) as system, contextlib.ExitStack() as stack, filled(run, system, HOSTS[:4]) as load:
         (node,) = stack.enter_context(from_init(run.node_build, system.files, [options], run.node_options, first=3)).nodes.values()
-        return measure(load, begin, is_done)
+        figures = measure(load, begin, is_done)
+    return figures
 
 
 def join_valkey(run: Run) -> Figures:
@@ -77,7 +78,8 @@ def join_valkey(run: Run) -> Figures:
 
     with valkey(run, 4, without_slots=1) as system, contextlib.ExitStack() as stack, filled(run, system, system.hosts) as load:
         peers = [stack.enter_context(contextlib.closing(Peer(CLUSTER_PORT, host, system.files))) for host in system.hosts]
-        return measure(load, begin, lambda: len([each for each in peers[3].slots()[peers[3].id] if each[0].isdigit()]) == 3)
+        figures = measure(load, begin, lambda: len([each for each in peers[3].slots()[peers[3].id] if each[0].isdigit()]) == 3)
+    return figures
 
 
 def measure_joins(run: Run) -> None:

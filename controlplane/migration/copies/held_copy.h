@@ -62,7 +62,7 @@ struct held_copy {
 	bool has_peer_served; /* the peer is known to serve; in a move, since the hand-over */
 
 	/* A backup has these. */
-	uint64_t expecting_ms; /* since then a change of the owner is due; 0 = none is */
+	uint64_t expecting_ms;  /* since then a change of the owner is due; 0 = none is */
 	bool is_peer_following; /* The former owner is ready to be this node's backup. */
 	uint64_t save_due_ms;   /* The owner would save the partition then; 0 = it has not said. */
 

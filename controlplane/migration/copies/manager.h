@@ -152,7 +152,7 @@ struct manager_view {
 	/* The partition's items are only a part of a copy: see spare_copy.h. */
 	bool is_being_replaced;
 	bool has_save_due; /* It comes or came here with the time of its next save. */
-	bool may_be_last; /* it has all items of a partition that is between two owners */
+	bool may_be_last;  /* it has all items of a partition that is between two owners */
 };
 
 struct manager_view manager_view(const struct replica_manager *manager, uint32_t partition);
