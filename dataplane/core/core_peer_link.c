@@ -4,6 +4,8 @@
  */
 #include "dataplane/core/core_peer_link.h"
 
+#include <stddef.h>
+
 /* Returns whether the peer has answered a PING to the UDP port that is being tested. */
 static bool is_answered(const struct peer_link *link)
 {
