@@ -11,15 +11,16 @@
 #define LASTING_US 20000000u
 
 /* It is a client's own mistake to ignore redirections, or to ask where no node is. */
-static bool has_error(const struct sim *sim, const struct sim_client *client)
+static bool has_error(const struct sim *sim, struct sim_client *client)
 {
 	bool is_node_there = false;
 
 	for (uint32_t i = 0; i < sim->node_count; i++)
 		is_node_there |= sim->servers[i].node && sim->places[i] == client->node;
-	return is_node_there && client->state != SIM_CLIENT_RESTING &&
-	       client->deaf_until_us <= client->begun_us &&
-	       sim->now_us >= client->begun_us + ERROR_US;
+	if (!is_node_there)
+		client->astray_us = sim->now_us;
+	return client->state != SIM_CLIENT_RESTING && client->deaf_until_us <= client->begun_us &&
+	       sim->now_us >= RTE_MAX(client->begun_us, client->astray_us) + ERROR_US;
 }
 
 /* Simulated nodes lack the watches for a full memory or table of sessions, which report every

@@ -142,6 +142,9 @@ struct sim_client {
 		uint32_t sequence;
 	} unsettled[SIM_UNSETTLED_MAX]; /* requests whose outcome is UNKNOWN */
 	struct sim_client_counts counts;
+
+	/* At this time it last asked at an address where no node runs. */
+	uint64_t astray_us;
 };
 
 void sim_client_init(struct sim_client *client, const struct sim_client_options *options);
