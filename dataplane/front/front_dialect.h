@@ -530,6 +530,12 @@ struct front_host {
 
 	/* This many bytes of the memory in use wait to be appended or prepended to values. */
 	uint64_t added_size;
+
+	/* This filter has a bit set for each key that 'reader' reads. That is the last session which
+	 * began to fill its only key queue. One filter for each session would cost too much memory.
+	 */
+	uint32_t read_keys[16];
+	const struct front_session *reader;
 };
 
 struct front_session {
@@ -592,8 +598,6 @@ struct front_session {
 	 * connection must run in order, and otherwise all ones.
 	 */
 	uint32_t key_queue_mask;
-	/* If there is only one key queue, this filter has a bit set for each key that it reads. */
-	uint32_t read_keys[16];
 	/* 'user' was looked up in the set of users that has this serial number. 0 forces a new
 	 * lookup.
 	 */

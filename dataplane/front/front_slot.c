@@ -52,19 +52,22 @@ static const struct front_slot *find_same_key(const struct front_slot *older, ui
 	return older;
 }
 
-/* The same for a new read. In a queue of many keys, the session's filter spares most searches. */
+/* The same for a new read. In a queue of many keys, the host's filter spares most searches. */
 static const struct front_slot *note_read(struct front_session *session,
 					  const struct front_slot *older, uint32_t hash)
 {
-	const uint32_t bit = core_hash_bucket(hash, 8 * sizeof(session->read_keys));
+	struct front_host *host = session->host;
+	const uint32_t bit = core_hash_bucket(hash, 8 * sizeof(host->read_keys));
 
 	if (session->key_queue_mask != 0)
 		return older;
-	if (!older)
-		memset(session->read_keys, 0, sizeof(session->read_keys));
-	if (session->read_keys[bit / 32] >> bit % 32 & 1)
+	if (!older) {
+		memset(host->read_keys, 0, sizeof(host->read_keys));
+		host->reader = session;
+	}
+	if (host->reader != session || (host->read_keys[bit / 32] >> bit % 32 & 1))
 		return find_same_key(older, hash);
-	session->read_keys[bit / 32] |= 1u << bit % 32;
+	host->read_keys[bit / 32] |= 1u << bit % 32;
 	return NULL;
 }
 
