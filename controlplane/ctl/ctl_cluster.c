@@ -473,7 +473,7 @@ static enum ctl_exit look_at_leave(struct ctl *ctl, struct timespec *earliest)
 				    "cannot see how far the node is: run godwitctl cluster status");
 	is_leaving = strncmp(json_text_at(cluster, "cluster.phase"), "le", 2) == 0;
 	is_needed = json_integer_at(cluster, "node.partitions") > 0 ||
-		    json_is_true(json_object_get(json_object_get(cluster, "node"), "handing_over"));
+		    json_is_true(json_value_at(cluster, "node.handing_over"));
 	*earliest = is_needed ? lingered : deadline_after_ms(0);
 	if (command_begin_progress(ctl) && is_leaving)
 		fprintf(ctl->out, "%u partitions left",
