@@ -5,8 +5,8 @@
 #include <rte_mbuf.h>
 
 #include "dataplane/dataplane_state.h"
-#include "dataplane/net/packet_build.h"
-#include "dataplane/net/port_link.h"
+#include "dataplane/net/packet/packet_build.h"
+#include "dataplane/net/host/port_link.h"
 #include "dataplane/core/core_outbox.h"
 
 void dataplane_link(const struct dataplane *dp, struct dataplane_link *link)

@@ -4,7 +4,7 @@
 #define DATAPLANE_DATAPLANE_PORT_H
 
 #include "dataplane/dataplane.h"
-#include "dataplane/net/port_link.h"
+#include "dataplane/net/host/port_link.h"
 
 /* Reads the state of the link, perhaps by a system call. Any thread may ask. */
 void dataplane_link(const struct dataplane *dataplane, struct dataplane_link *link);

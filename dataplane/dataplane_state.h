@@ -14,10 +14,10 @@
 #include "dataplane/net/port_trial.h"
 #include "dataplane/core/core_state.h"
 #include "dataplane/transport/transport_long_buffers.h"
-#include "storage/grace_thread.h"
-#include "storage/control_loan.h"
-#include "storage/item_memory.h"
-#include "storage/reclaim.h"
+#include "storage/memory/grace_thread.h"
+#include "storage/memory/control_loan.h"
+#include "storage/memory/item_memory.h"
+#include "storage/memory/reclaim.h"
 
 /* What one worker is made of, beside its core. A guest core has no shard, sessions or replay table. */
 struct worker {

@@ -4,7 +4,7 @@
 
 #include <sys/param.h>
 
-#include "storage/counter.h"
+#include "storage/base/counter.h"
 #include "storage/slot_walk.h"
 
 /* A hand may be slower than the average by this part, so that evenly loaded shards owe nothing. */

@@ -4,7 +4,7 @@
 
 #include <sys/param.h>
 
-#include "storage/item_memory.h"
+#include "storage/memory/item_memory.h"
 
 /* Bounds of the reserve: shares of what the shard holds, and bytes. */
 #define BLOCKS_SHARE_MIN 64u

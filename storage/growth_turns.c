@@ -2,7 +2,7 @@
 /* Counts the indexes that grow, and holds the others back. */
 #include "storage/growth_turns.h"
 
-#include "storage/index.h"
+#include "storage/index/index.h"
 #include "storage/shard_state.h"
 
 void growth_turns_count(struct growth_turns *turns, const struct shard *shard)

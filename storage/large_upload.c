@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "storage/counter.h"
+#include "storage/base/counter.h"
 #include "storage/partition_export.h"
 #include "storage/partition_listener.h"
 #include "storage/shard_state.h"

@@ -6,9 +6,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "storage/key.h"
+#include "storage/base/key.h"
 #include "storage/large_value.h"
-#include "storage/status.h"
+#include "storage/base/status.h"
 
 /* Pieces are as large as the sender's datagrams, and come in any order, some of them twice:
  *

@@ -8,9 +8,9 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "storage/item.h"
-#include "storage/key.h"
-#include "storage/status.h"
+#include "storage/memory/item.h"
+#include "storage/base/key.h"
+#include "storage/base/status.h"
 
 /* All of them are ordinary items of the key's partition, in its slots and in the index:
  *

@@ -7,13 +7,13 @@
 #include <sys/param.h>
 #include <urcu-qsbr.h>
 
-#include "storage/counter.h"
+#include "storage/base/counter.h"
 #include "storage/large_value.h"
 #include "storage/partition_export.h"
 #include "storage/partition_layout.h"
 #include "storage/partition_listener.h"
-#include "storage/slot_space.h"
-#include "storage/version.h"
+#include "storage/memory/slot_space.h"
+#include "storage/base/version.h"
 
 struct partition *partition_create(uint32_t number, uint32_t index, struct slot_space *space,
 				   const struct index_tables *tables)

@@ -6,9 +6,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "storage/item.h"
-#include "storage/key.h"
-#include "storage/status.h"
+#include "storage/memory/item.h"
+#include "storage/base/key.h"
+#include "storage/base/status.h"
 
 /* A partition's items by slot: slot -> entry of the index -> item, under RCU. A key keeps its slot from its insertion to
  * its removal; scans walk slots, never the index (cuckoo displacement moves entries behind an index

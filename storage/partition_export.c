@@ -5,7 +5,7 @@
 #include <assert.h>
 #include <urcu-qsbr.h>
 
-#include "storage/counter.h"
+#include "storage/base/counter.h"
 #include "storage/partition_layout.h"
 #include "storage/partition_listener.h"
 

@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "storage/item.h"
+#include "storage/memory/item.h"
 #include "storage/partition.h"
 #include "storage/record.h"
 

@@ -7,10 +7,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "storage/index_table.h"
-#include "storage/item.h"
+#include "storage/index/index_table.h"
+#include "storage/memory/item.h"
 #include "storage/partition_databases.h"
-#include "storage/slot_space.h"
+#include "storage/memory/slot_space.h"
 
 struct partition_export;
 struct partition_listener;

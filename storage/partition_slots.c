@@ -7,7 +7,7 @@
  */
 #include <rte_prefetch.h>
 
-#include "storage/counter.h"
+#include "storage/base/counter.h"
 #include "storage/partition.h"
 #include "storage/partition_layout.h"
 

@@ -6,8 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "storage/database.h"
-#include "storage/item.h"
+#include "storage/memory/database.h"
+#include "storage/memory/item.h"
 
 /* Key and value are borrowed. */
 struct record {

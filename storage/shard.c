@@ -9,8 +9,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "storage/counter.h"
-#include "storage/index_table.h"
+#include "storage/base/counter.h"
+#include "storage/index/index_table.h"
 #include "storage/partition_listener.h"
 #include "storage/shard_state.h"
 

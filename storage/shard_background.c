@@ -3,7 +3,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "storage/counter.h"
+#include "storage/base/counter.h"
 #include "storage/shard_state.h"
 
 /* Bounds of freeing and compaction per slice. */

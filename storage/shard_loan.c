@@ -4,7 +4,7 @@
 
 #include <sys/param.h>
 
-#include "storage/room.h"
+#include "storage/index/room.h"
 #include "storage/shard_state.h"
 
 /* While so many bytes wait for their grace period, a write waits for them instead of borrowing more. */

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "storage/status.h"
+#include "storage/base/status.h"
 
 struct shard;
 

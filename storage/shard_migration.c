@@ -2,10 +2,10 @@
 /* A shard's part in migrations: records of other nodes are applied, partitions that are handed over are dropped. */
 #include <assert.h>
 
-#include "storage/bytes.h"
+#include "storage/base/bytes.h"
 #include "storage/partition_databases.h"
 #include "storage/shard_state.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 
 /* When a tombstone expired: long ago for every core's clock, and not so long that the sweep, which
  * knows minutes modulo 2^16, takes it for one that is yet to expire.

@@ -4,7 +4,7 @@
 
 #include <sys/param.h>
 
-#include "storage/item_class.h"
+#include "storage/memory/item_class.h"
 #include "storage/shard_copy.h"
 #include "storage/shard_state.h"
 

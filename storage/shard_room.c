@@ -2,7 +2,7 @@
 /* Measures a shard against its limits: the node's slabs, its own index and its own slots. */
 #include <sys/param.h>
 
-#include "storage/index_table.h"
+#include "storage/index/index_table.h"
 #include "storage/shard_copy.h"
 #include "storage/shard_state.h"
 

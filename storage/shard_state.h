@@ -7,8 +7,8 @@
 #include "storage/eviction_pace.h"
 #include "storage/eviction_reserve.h"
 #include "storage/expiry.h"
-#include "storage/index.h"
-#include "storage/item_memory.h"
+#include "storage/index/index.h"
+#include "storage/memory/item_memory.h"
 #include "storage/large_check.h"
 #include "storage/large_read.h"
 #include "storage/large_upload.h"
@@ -16,7 +16,7 @@
 #include "storage/shard.h"
 #include "storage/shard_loan.h"
 #include "storage/shard_shelf.h"
-#include "storage/slot_space.h"
+#include "storage/memory/slot_space.h"
 
 /* The sweep of flushed items, partition by partition. */
 struct flush_sweep {

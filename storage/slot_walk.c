@@ -4,7 +4,7 @@
 
 #include <sys/param.h>
 
-#include "storage/slot_space.h"
+#include "storage/memory/slot_space.h"
 
 static void enter_next_partition(struct slot_walk *walk)
 {

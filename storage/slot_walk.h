@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "storage/item.h"
+#include "storage/memory/item.h"
 #include "storage/partition.h"
 
 /* Items of one step, fetched from memory together. */

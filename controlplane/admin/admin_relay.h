@@ -6,7 +6,7 @@
 #include <event2/event.h>
 #include <jansson.h>
 
-#include "controlplane/admin/admin_http.h"
+#include "controlplane/admin/http/admin_http.h"
 #include "controlplane/bus/bus_transport.h"
 #include "controlplane/membership/node.h"
 

@@ -8,16 +8,16 @@
 #ifndef CONTROLPLANE_ADMIN_CONTRACT_H
 #define CONTROLPLANE_ADMIN_CONTRACT_H
 
-#include "controlplane/admin/admin_http.h"
-#include "controlplane/admin/admin_routes.h"
-#include "controlplane/admin/admin_stand_in.h"
-#include "controlplane/admin/cluster_routes.h"
-#include "controlplane/admin/inspection.h"
-#include "controlplane/admin/item_routes.h"
-#include "controlplane/admin/migration_routes.h"
+#include "controlplane/admin/http/admin_http.h"
+#include "controlplane/admin/routes/admin_routes.h"
+#include "controlplane/admin/http/admin_stand_in.h"
+#include "controlplane/admin/routes/cluster_routes.h"
+#include "controlplane/admin/routes/inspection.h"
+#include "controlplane/admin/routes/item_routes.h"
+#include "controlplane/admin/routes/migration_routes.h"
 #include "controlplane/admin/node_history.h"
 #include "controlplane/admin/node_probes.h"
-#include "controlplane/admin/security_routes.h"
+#include "controlplane/admin/routes/security_routes.h"
 #include "controlplane/admin/status_page.h"
 
 #endif

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 /* Keys in the table. Of all keys that have more than 1/KEY_RANKING_SIZE of the weight none is missing. */
 #define KEY_RANKING_SIZE 1024u

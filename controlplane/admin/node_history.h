@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "controlplane/admin/admin_http.h"
+#include "controlplane/admin/http/admin_http.h"
 #include "controlplane/health/node_report.h"
 #include "controlplane/membership/membership.h"
 #include "controlplane/table/cluster_table.h"

@@ -3,7 +3,7 @@
 #ifndef CONTROLPLANE_ADMIN_NODE_PROBES_H
 #define CONTROLPLANE_ADMIN_NODE_PROBES_H
 
-#include "controlplane/admin/admin_http.h"
+#include "controlplane/admin/http/admin_http.h"
 #include "controlplane/health/node_watch.h"
 #include "controlplane/health/elder.h"
 #include "controlplane/migration/rebalance_driver.h"

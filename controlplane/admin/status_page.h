@@ -3,7 +3,7 @@
 #ifndef CONTROLPLANE_ADMIN_STATUS_PAGE_H
 #define CONTROLPLANE_ADMIN_STATUS_PAGE_H
 
-#include "controlplane/admin/admin_http.h"
+#include "controlplane/admin/http/admin_http.h"
 
 /* For admin_http_set_page(). The page asks the node for what it shows, by the routes that are there for everybody. */
 void status_page_reply(struct admin_reply *reply);

@@ -41,7 +41,7 @@
 #include "controlplane/util/world.h"
 #include "dataplane/core/core_peer_path.h"
 #include "dataplane/wire/wire_node_address.h"
-#include "storage/snapshot_format.h"
+#include "storage/snapshot/snapshot_format.h"
 
 /* --- This node (cluster.c) --- */
 

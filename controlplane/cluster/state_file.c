@@ -29,8 +29,8 @@
 
 #include "controlplane/table/table_message.h"
 #include "dataplane/wire/wire_codec.h"
-#include "storage/thread_start.h"
-#include "storage/snapshot_file.h"
+#include "storage/base/thread_start.h"
+#include "storage/snapshot/snapshot_file.h"
 
 #define MAGIC "gdwtvot1"
 enum { AT_MAGIC = 8, AT_NUMBER = 16, AT_CLUSTER = 24, AT_INODE = 32, AT_SIZE = 40, HEAD_SIZE = 48 };

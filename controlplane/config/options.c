@@ -16,7 +16,7 @@
 #include "controlplane/util/token_bucket.h"
 #include "dataplane/wire/wire_format.h"
 #include "storage/large_value.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 #include "storage/shard.h"
 
 #define FIELD(kind, member)                                                                        \

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "storage/database.h"
+#include "storage/memory/database.h"
 
 struct word {
 	const char *text;

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/ctl/duration.h"
-#include "controlplane/ctl/paragraph.h"
+#include "controlplane/ctl/text/duration.h"
+#include "controlplane/ctl/text/paragraph.h"
 #include "dataplane/client/client_default.h"
 
 #define WATCH_DEFAULT_MS 1000u

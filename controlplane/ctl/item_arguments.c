@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/ctl/duration.h"
+#include "controlplane/ctl/text/duration.h"
 #include "dataplane/client/godwit.h"
 
 bool item_number_read(const char *text, int64_t *number)

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "controlplane/ctl/command.h"
-#include "controlplane/ctl/duration.h"
+#include "controlplane/ctl/text/duration.h"
 
 /* One more than any command takes, so that errors name the first word too many; others are left out. */
 #define ITEM_WORD_MAX 4u

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "controlplane/util/printable.h"
-#include "controlplane/ctl/table.h"
+#include "controlplane/ctl/text/table.h"
 
 /* Control characters of text. */
 #define KEPT_IN_VALUES "\n\t"

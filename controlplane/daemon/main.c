@@ -19,7 +19,7 @@
 #include "controlplane/util/log.h"
 #include "controlplane/util/pipe_copy.h"
 #include "dataplane/resp/resp_reference.h"
-#include "storage/release.h"
+#include "storage/base/release.h"
 
 /* What the log's readers have left after that. */
 #define LOG_MS_MAX 200u

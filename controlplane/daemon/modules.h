@@ -5,13 +5,13 @@
 
 #include <assert.h>
 
-#include "controlplane/admin/admin_http.h"
-#include "controlplane/admin/admin_stand_in.h"
-#include "controlplane/admin/inspection.h"
-#include "controlplane/admin/item_routes.h"
-#include "controlplane/admin/migration_routes.h"
+#include "controlplane/admin/http/admin_http.h"
+#include "controlplane/admin/http/admin_stand_in.h"
+#include "controlplane/admin/routes/inspection.h"
+#include "controlplane/admin/routes/item_routes.h"
+#include "controlplane/admin/routes/migration_routes.h"
 #include "controlplane/admin/node_probes.h"
-#include "controlplane/admin/security_routes.h"
+#include "controlplane/admin/routes/security_routes.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/daemon/cluster_daemon.h"
 #include "controlplane/daemon/daemon.h"

@@ -5,8 +5,8 @@
 #include <sys/param.h>
 #include <sys/sysinfo.h>
 
-#include "controlplane/admin/admin_routes.h"
-#include "controlplane/admin/cluster_routes.h"
+#include "controlplane/admin/routes/admin_routes.h"
+#include "controlplane/admin/routes/cluster_routes.h"
 #include "controlplane/admin/node_history.h"
 #include "controlplane/admin/status_page.h"
 #include "controlplane/daemon/modules.h"

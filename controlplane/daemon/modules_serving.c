@@ -11,7 +11,7 @@
 #include "controlplane/daemon/modules.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/util/process_usage.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 
 static int start_loop(struct daemon *daemon, char *error)
 {

@@ -5,7 +5,7 @@
 
 #include <event2/event.h>
 
-#include "controlplane/admin/admin_http.h"
+#include "controlplane/admin/http/admin_http.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/daemon/front_daemon.h"
 #include "controlplane/util/file_watch.h"

@@ -17,7 +17,7 @@
 #include "controlplane/snapshot/snapshot_advice.h"
 #include "controlplane/snapshot/snapshot_found.h"
 #include "controlplane/snapshot/snapshot_load.h"
-#include "storage/index.h"
+#include "storage/index/index.h"
 
 /* A load or a last save that makes no progress for so long hangs. */
 #define STALL_S_MAX 120u

@@ -7,7 +7,7 @@
 #include "controlplane/health/findings.h"
 #include "controlplane/placement/contract.h"
 #include "controlplane/table/cluster_table.h"
-#include "storage/room.h"
+#include "storage/index/room.h"
 
 /* Adds a notice if stopping 'node' would lose items, and returns whether it has added one. 'takers' is the number of all
  * members that take partitions.

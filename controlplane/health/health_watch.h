@@ -11,7 +11,7 @@
 #include "controlplane/health/outcomes.h"
 #include "controlplane/migration/migrator.h"
 #include "dataplane/dataplane.h"
-#include "dataplane/net/port_host.h"
+#include "dataplane/net/host/port_host.h"
 
 /* A trouble is reported for this long after its counter last grew. */
 #define HEALTH_WATCH_MS 30000u

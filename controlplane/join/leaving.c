@@ -15,7 +15,7 @@
 #include "controlplane/recovery/contract.h"
 #include "controlplane/table/cluster_table.h"
 #include "controlplane/table/table_node.h"
-#include "storage/room.h"
+#include "storage/index/room.h"
 
 /* Members accept no requests from a node that has left, so its clients must go elsewhere first. For
  * FOLLOW_MS after the hand-over, clients learn the new owners from the answers. For TURN_AWAY_MS

@@ -12,7 +12,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/join/seeds.h"
 #include "controlplane/util/deadline.h"
-#include "storage/thread_start.h"
+#include "storage/base/thread_start.h"
 
 /* The addresses of IPv4 come first, so there has to be room for those of all members. */
 #define ADDRESSES_OF_NAME_MAX (NODE_COUNT_MAX + OPTION_ENDPOINT_COUNT_MAX)

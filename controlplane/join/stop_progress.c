@@ -4,7 +4,7 @@
 
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/placement/contract.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 
 /* The full syncs of other owners count as progress for so long after the last sign of it. */
 #define UNSEEN_MS 50000u

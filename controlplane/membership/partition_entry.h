@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 /* One run of a node's process: what was in its memory ends with it. */
 struct node_instance {

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 #define PARTITION_SET_WORD_COUNT (PARTITION_COUNT_MAX / 64u)
 

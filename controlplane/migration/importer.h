@@ -4,7 +4,7 @@
 #define CONTROLPLANE_MIGRATION_IMPORTER_H
 
 #include "controlplane/placement/plan/plan.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 
 /* Imports of one node at once, at most. */
 #define IMPORTER_PARALLEL_MAX 64u

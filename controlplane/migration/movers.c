@@ -12,8 +12,8 @@
 #include "controlplane/bus/contract.h"
 #include "controlplane/migration/give_way.h"
 #include "dataplane/core/core_clock.h"
-#include "storage/bell.h"
-#include "storage/thread_start.h"
+#include "storage/base/bell.h"
+#include "storage/base/thread_start.h"
 
 #define TASK_COUNT_MAX BUS_CHANNEL_COUNT_MAX
 #define SLEEP_US_MAX UINT64_C(3600000000)

@@ -7,7 +7,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/placement/goals.h"
 #include "controlplane/placement/placement_state.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 
 #define AUTO_MS 300000u
 

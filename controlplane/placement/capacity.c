@@ -12,7 +12,7 @@
 #include "controlplane/placement/plan/plan.h"
 #include "controlplane/table/cluster_table.h"
 #include "controlplane/table/partition_goal.h"
-#include "storage/room.h"
+#include "storage/index/room.h"
 
 static const struct node *node_at(const struct cluster *cluster, const struct plan_facts *facts,
 				  uint32_t index)

@@ -10,7 +10,7 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/placement/facts.h"
-#include "storage/room.h"
+#include "storage/index/room.h"
 
 /* Names a member that would be full, and the limit that it would reach. 'node' is NULL if
  * everything fits, or if that is not known.

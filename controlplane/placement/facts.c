@@ -10,8 +10,8 @@
 #include "controlplane/placement/plan/plan.h"
 #include "controlplane/table/cluster_table.h"
 #include "controlplane/table/partition_goal.h"
-#include "storage/item.h"
-#include "storage/room.h"
+#include "storage/memory/item.h"
+#include "storage/index/room.h"
 
 /* With fewer items than this, their average size says little about those to come. */
 #define ITEMS_TELLING 1000u

@@ -5,7 +5,7 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/placement/plan/plan.h"
-#include "storage/room.h"
+#include "storage/index/room.h"
 
 /* Notes how many bytes and index entries this node's copy of the partition takes. */
 void placement_note_size(struct cluster *cluster, uint32_t partition, struct room_need size);

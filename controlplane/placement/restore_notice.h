@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Tells all members that godwitctl restores a backup. That has two effects, without which a full store's items would not fit again:
  *
- * - Writes may use most of the reserve that members with backups keep free (storage/room.h). A full store is already inside it.
+ * - Writes may use most of the reserve that members with backups keep free (storage/index/room.h). A full store is already inside it.
  * - The planner neither relieves a member nor levels shares. Partitions fill one after the other, so their present sizes would mislead it.
  *
  * The notice is in the record of the member that got it, and ends unless it is given again. So nothing has to be undone after a failure.

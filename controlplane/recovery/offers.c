@@ -19,7 +19,7 @@
 #include "controlplane/table/partition_goal.h"
 #include "controlplane/table/table_message.h"
 #include "dataplane/wire/wire_format.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 
 /* These are the pauses between two rounds of asking members for their offers. The short one applies
  * while a partition waits for the answers. A leave asks less often, because it lasts for seconds

@@ -15,7 +15,7 @@
 #include "controlplane/recovery/recovery_machine.h"
 #include "controlplane/recovery/recovery_state.h"
 #include "controlplane/table/cluster_table.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 
 /* ---- starting ---- */
 

@@ -7,7 +7,7 @@
 #include <sys/param.h>
 
 #include "dataplane/inspect/inspect_memory.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 
 /* So many items are fetched from memory together. */
 #define GROUP_SIZE 16u

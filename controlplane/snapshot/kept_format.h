@@ -16,7 +16,7 @@
 
 #include "controlplane/migration/sync/sync_record.h"
 #include "storage/record.h"
-#include "storage/snapshot_format.h"
+#include "storage/snapshot/snapshot_format.h"
 
 #define KEPT_MAGIC "gdwtkept"
 #define KEPT_MAGIC_SIZE (sizeof(KEPT_MAGIC) - 1)

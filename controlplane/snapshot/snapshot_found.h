@@ -6,7 +6,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/config/options.h"
 #include "controlplane/util/log.h"
-#include "storage/snapshot_salvage.h"
+#include "storage/snapshot/snapshot_salvage.h"
 
 /* Zeroed at first. Thread safety: none. */
 struct snapshot_found {

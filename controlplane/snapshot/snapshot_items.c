@@ -8,7 +8,7 @@
 
 #include "controlplane/snapshot/snapshot_job.h"
 #include "dataplane/inspect/inspect_shard.h"
-#include "storage/snapshot_scan.h"
+#include "storage/snapshot/snapshot_scan.h"
 
 /* A thread scans so many partitions side by side. */
 #define GROUP_MAX 16u

@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "dataplane/worker/worker_thread_slice.h"
-#include "storage/thread_start.h"
+#include "storage/base/thread_start.h"
 
 #define PAUSE_NS 100000
 

@@ -9,7 +9,7 @@
 #include "controlplane/membership/partition_set.h"
 #include "controlplane/util/world.h"
 #include "dataplane/dataplane.h"
-#include "storage/snapshot_reader.h"
+#include "storage/snapshot/snapshot_reader.h"
 
 struct snapshot_load_options {
 	struct snapshot_reader *reader;

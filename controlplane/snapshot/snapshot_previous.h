@@ -4,7 +4,7 @@
 #define CONTROLPLANE_SNAPSHOT_SNAPSHOT_PREVIOUS_H
 
 #include "controlplane/membership/partition_set.h"
-#include "storage/snapshot_reader.h"
+#include "storage/snapshot/snapshot_reader.h"
 
 /* Thread safety: one thread at a time. All functions but snapshot_previous_row() wait for the disk.
  */

@@ -10,7 +10,7 @@
 #include "controlplane/migration/contract.h"
 #include "controlplane/snapshot/snapshot_load.h"
 #include "dataplane/dataplane.h"
-#include "storage/snapshot_reader.h"
+#include "storage/snapshot/snapshot_reader.h"
 
 /* Thread safety: none; the control thread owns it. */
 struct snapshot_restore;

@@ -13,7 +13,7 @@
 #include "controlplane/snapshot/snapshot_job.h"
 #include "controlplane/snapshot/snapshot_previous.h"
 #include "dataplane/inspect/inspect_shard.h"
-#include "storage/snapshot_reader.h"
+#include "storage/snapshot/snapshot_reader.h"
 
 struct snapshot_save {
 	struct snapshot_save_options options;

@@ -9,7 +9,7 @@
 #include "controlplane/membership/partition_set.h"
 #include "controlplane/util/world.h"
 #include "dataplane/dataplane.h"
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 
 /*      begin                    confirm
  *      -----> SCANNING -> ASKING ------> FINISHING -> DONE

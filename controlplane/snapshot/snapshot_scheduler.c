@@ -21,7 +21,7 @@
 #include "controlplane/snapshot/snapshot_ledger.h"
 #include "controlplane/snapshot/snapshot_watch.h"
 #include "dataplane/inspect/inspect_shard.h"
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 
 /* A node saves so long after a partition has come or gone. Later changes do not put that save off. */
 #define CHANGE_MS 2000u

@@ -6,7 +6,7 @@
 #include "controlplane/migration/copies/manager.h"
 #include "controlplane/snapshot/snapshot_restore.h"
 #include "controlplane/snapshot/snapshot_save.h"
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 
 /* All is borrowed. */
 struct snapshot_scheduler_options {

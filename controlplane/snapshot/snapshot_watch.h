@@ -3,7 +3,7 @@
 #ifndef CONTROLPLANE_SNAPSHOT_SNAPSHOT_WATCH_H
 #define CONTROLPLANE_SNAPSHOT_SNAPSHOT_WATCH_H
 
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 
 /* Between two looks, whatever they find. */
 #define SNAPSHOT_LOOK_MS 500u

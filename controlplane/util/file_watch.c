@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 
 #include "controlplane/util/deadline.h"
-#include "storage/thread_start.h"
+#include "storage/base/thread_start.h"
 
 /* How long the owner waits for a thread that may hang in stat(). */
 #define START_MS_MAX 5000u

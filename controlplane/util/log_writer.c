@@ -14,7 +14,7 @@
 #include "controlplane/util/deadline.h"
 #include "controlplane/util/log_limit.h"
 #include "controlplane/util/standard_streams.h"
-#include "storage/thread_start.h"
+#include "storage/base/thread_start.h"
 
 /* While lines are left out, the thread looks so often whether their report is due. */
 #define OMISSION_LOOK_MS 1000u

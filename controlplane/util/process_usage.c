@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
-#include "storage/mapping.h"
+#include "storage/base/mapping.h"
 
 /* Larger ones are a sanitizer's, and would take minutes. */
 #define HEAP_SIZE_MAX ((uint64_t)64 << 30)

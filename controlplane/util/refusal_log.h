@@ -8,7 +8,7 @@
 
 #include "controlplane/util/log.h"
 #include "dataplane/front/front.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 #define REFUSAL_LOG_MS 60000u
 

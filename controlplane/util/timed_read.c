@@ -13,7 +13,7 @@
 
 #include "controlplane/util/deadline.h"
 #include "controlplane/util/pipe_copy.h"
-#include "storage/thread_start.h"
+#include "storage/base/thread_start.h"
 
 struct reading {
 	struct reading *next; /* in 'ahead' */

@@ -5,7 +5,7 @@
 
 #include "dataplane/client/client.h"
 #include "dataplane/wire/wire_partition.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 /* So many operations of a batch are pending at once: enough to fill every flight, few enough that
  * none waits its time-out away behind the others.

@@ -9,7 +9,7 @@
 #include "dataplane/client/client_address.h"
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_map.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 struct godwit;
 struct client_operation;

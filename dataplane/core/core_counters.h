@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "dataplane/net/drop_reason.h"
+#include "dataplane/net/packet/drop_reason.h"
 #include "dataplane/wire/wire_format.h"
 #include "dataplane/core/counter_table.h"
 

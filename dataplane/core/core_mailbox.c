@@ -7,7 +7,7 @@
 #include <rte_bitops.h>
 #include <rte_malloc.h>
 
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 static_assert(WORKER_COUNT_MAX <= 64, "a bit per sender");
 

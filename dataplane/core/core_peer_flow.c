@@ -2,8 +2,8 @@
 /* Schedules the PINGs on a suspected flow, and judges their answers. */
 #include "dataplane/core/core_peer_flow.h"
 
-#include "storage/limits.h"
-#include "storage/prng.h"
+#include "storage/base/limits.h"
+#include "storage/base/prng.h"
 
 /* PINGs are at least so far apart. The longer time holds while the peer answers on no flow. */
 #define ASK_MS 100u

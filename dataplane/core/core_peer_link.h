@@ -8,7 +8,7 @@
 
 #include "dataplane/core/core_peer_flow.h"
 #include "dataplane/core/core_peer_path.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 /* This is the interval between two PINGs to one node. */
 #define PEER_LINK_ASK_MS 1000u

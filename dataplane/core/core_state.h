@@ -12,7 +12,7 @@
 #include "dataplane/access/access_client_refusal.h"
 #include "dataplane/core/core_value_offer.h"
 #include "dataplane/core/partition_traffic.h"
-#include "dataplane/net/packet_parse.h"
+#include "dataplane/net/packet/packet_parse.h"
 #include "dataplane/net/port.h"
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_partition.h"
@@ -23,8 +23,8 @@
 #include "dataplane/session/replay_window.h"
 #include "dataplane/core/route_table.h"
 #include "dataplane/session/session.h"
-#include "storage/bell.h"
-#include "storage/reader.h"
+#include "storage/base/bell.h"
+#include "storage/base/reader.h"
 #include "storage/shard.h"
 
 struct client_access;

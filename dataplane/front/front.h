@@ -15,9 +15,9 @@
 #include "dataplane/access/access_tls_stream.h"
 #include "dataplane/access/access_users.h"
 #include "dataplane/core/counter_table.h"
-#include "dataplane/net/net_network_list.h"
+#include "dataplane/net/packet/net_network_list.h"
 #include "dataplane/wire/wire_node_address.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 /* This is the number of protocols, or dialects. Each dialect has an index below it. */
 #define FRONT_DIALECTS 2u

@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 #include "dataplane/core/core_clock.h"
-#include "storage/thread_start.h"
+#include "storage/base/thread_start.h"
 
 #define EVENTS_MAX 64
 #define EVENTS (EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET)

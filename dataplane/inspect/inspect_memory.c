@@ -3,7 +3,7 @@
 #include "dataplane/inspect/inspect_memory.h"
 
 #include "dataplane/dataplane_state.h"
-#include "dataplane/net/port_buffers.h"
+#include "dataplane/net/socket/port_buffers.h"
 #include "storage/shard_shelf.h"
 
 void dataplane_memory(const struct dataplane *dp, struct dataplane_memory *memory)

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "storage/room.h"
+#include "storage/index/room.h"
 
 struct dataplane;
 

@@ -15,9 +15,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "dataplane/net/net_eal_folder.h"
-#include "dataplane/net/failure.h"
-#include "dataplane/net/port_pci.h"
+#include "dataplane/net/host/net_eal_folder.h"
+#include "dataplane/net/host/failure.h"
+#include "dataplane/net/host/port_pci.h"
 
 #define ARGS_MAX (24 + BENCH_EAL_ARGS_MAX)
 /* There is room for "1023," for each CPU, and for ",64@4095" for each worker. */

@@ -15,7 +15,7 @@
 #include "dataplane/client/client_playground.h"
 #include "dataplane/loadgen/bench_argument.h"
 #include "dataplane/loadgen/transport.h"
-#include "dataplane/net/port_pci.h"
+#include "dataplane/net/host/port_pci.h"
 #include "dataplane/wire/wire_format.h"
 #include "dataplane/wire/wire_text_value.h"
 #include "storage/large_value.h"

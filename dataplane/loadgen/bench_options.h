@@ -12,8 +12,8 @@
 #include "dataplane/loadgen/load_frame_switch.h"
 #include "dataplane/loadgen/load_settings.h"
 #include "dataplane/loadgen/load_server_choice.h"
-#include "dataplane/net/port_options.h"
-#include "storage/limits.h"
+#include "dataplane/net/host/port_options.h"
+#include "storage/base/limits.h"
 
 #define BENCH_CPUS_MAX 1024u
 #define BENCH_EAL_ARGS_MAX 96

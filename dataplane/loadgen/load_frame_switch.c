@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/net/packet_format.h"
+#include "dataplane/net/packet/packet_format.h"
 
 struct frame_switch *frame_switch_create(const struct frame_switch_options *options)
 {

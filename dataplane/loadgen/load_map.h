@@ -12,7 +12,7 @@
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_map.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 /* A place is one worker of one node. Each needs a flow (a session with its own UDP port), so a full
  * list ends the run.

@@ -15,7 +15,7 @@
 #include "dataplane/loadgen/runner.h"
 #include "dataplane/loadgen/transport_dpdk.h"
 #include "dataplane/loadgen/transport_socket.h"
-#include "storage/release.h"
+#include "storage/base/release.h"
 
 enum exit_code {
 	EXIT_VALID = 0,

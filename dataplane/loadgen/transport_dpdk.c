@@ -11,11 +11,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "dataplane/net/failure.h"
-#include "dataplane/net/packet_build.h"
-#include "dataplane/net/packet_parse.h"
+#include "dataplane/net/host/failure.h"
+#include "dataplane/net/packet/packet_build.h"
+#include "dataplane/net/packet/packet_parse.h"
 #include "dataplane/net/port_checked.h"
-#include "dataplane/net/port_pci.h"
+#include "dataplane/net/host/port_pci.h"
 #include "dataplane/net/port_setup.h"
 
 #define BURST TRANSPORT_BURST_MAX

@@ -10,16 +10,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dataplane/net/port_bypass.h"
-#include "dataplane/net/port_datagram.h"
+#include "dataplane/net/socket/port_bypass.h"
+#include "dataplane/net/socket/port_datagram.h"
 #include "dataplane/net/port_guard.h"
 #include "dataplane/net/port_log.h"
-#include "dataplane/net/port_missed.h"
-#include "dataplane/net/port_options.h"
-#include "dataplane/net/port_packet.h"
-#include "dataplane/net/port_socket.h"
+#include "dataplane/net/host/port_missed.h"
+#include "dataplane/net/host/port_options.h"
+#include "dataplane/net/socket/port_packet.h"
+#include "dataplane/net/socket/port_socket.h"
 #include "dataplane/net/port_vlan.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 /* Packets per receive and transmit call. */
 #define PORT_BURST_MAX 32u

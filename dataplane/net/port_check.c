@@ -12,10 +12,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "dataplane/net/net_xdp_socket.h"
-#include "dataplane/net/port_host.h"
-#include "dataplane/net/port_kernel.h"
-#include "dataplane/net/port_pci.h"
+#include "dataplane/net/socket/net_xdp_socket.h"
+#include "dataplane/net/host/port_host.h"
+#include "dataplane/net/host/port_kernel.h"
+#include "dataplane/net/host/port_pci.h"
 
 /* ---- tap ---- */
 

@@ -5,8 +5,8 @@
 
 #include <stddef.h>
 
-#include "dataplane/net/failure.h"
-#include "dataplane/net/port_options.h"
+#include "dataplane/net/host/failure.h"
+#include "dataplane/net/host/port_options.h"
 
 /* Looks for what port_open() would miss. Returns 0, or -errno with one line in 'failure' that says
  * what is missing and what to do. Works without DPDK, so it may be called before rte_eal_init, and

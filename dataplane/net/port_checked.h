@@ -5,7 +5,7 @@
 #ifndef DATAPLANE_NET_PORT_CHECKED_H
 #define DATAPLANE_NET_PORT_CHECKED_H
 
-#include "dataplane/net/packet_parse.h"
+#include "dataplane/net/packet/packet_parse.h"
 #include "dataplane/net/port.h"
 
 /* virtio gives CKSUM_NONE to a frame that has never left the memory of its host. Such a frame is

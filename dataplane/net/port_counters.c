@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "dataplane/net/port.h"
-#include "dataplane/net/port_kernel.h"
-#include "storage/mapping.h"
+#include "dataplane/net/host/port_kernel.h"
+#include "storage/base/mapping.h"
 
 /* An interface with more counters than this exports none. */
 #define INTERFACE_COUNTERS_MAX 65536u

@@ -14,10 +14,10 @@
 #include <unistd.h>
 
 #include "dataplane/net/port_check.h"
-#include "dataplane/net/port_kernel.h"
-#include "dataplane/net/port_lower.h"
-#include "dataplane/net/port_pci.h"
-#include "dataplane/net/port_xdp.h"
+#include "dataplane/net/host/port_kernel.h"
+#include "dataplane/net/host/port_lower.h"
+#include "dataplane/net/host/port_pci.h"
+#include "dataplane/net/socket/port_xdp.h"
 
 /* Where a description is built, and where it complains. */
 struct describe {

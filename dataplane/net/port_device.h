@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dataplane/net/failure.h"
+#include "dataplane/net/host/failure.h"
 #include "dataplane/net/port.h"
 
 /* How to hot-plug a device. */

@@ -5,7 +5,7 @@
 #ifndef DATAPLANE_NET_PORT_OPENING_H
 #define DATAPLANE_NET_PORT_OPENING_H
 
-#include "dataplane/net/failure.h"
+#include "dataplane/net/host/failure.h"
 #include "dataplane/net/port.h"
 #include "dataplane/net/port_device.h"
 #include "dataplane/net/port_plan.h"

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 /* A card does not receive what it sends, so another node has to answer. A probe is a PING from a
  * worker's UDP port: the PONG, which nodes of all releases answer, comes back to that port. Probes

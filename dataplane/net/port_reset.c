@@ -7,7 +7,7 @@
 #include <rte_ethdev.h>
 #include <stdio.h>
 
-#include "dataplane/net/port_driver.h"
+#include "dataplane/net/host/port_driver.h"
 
 bool port_reset_close_queues(struct port *port)
 {

@@ -7,14 +7,14 @@
 #include <rte_ether.h>
 #include <string.h>
 
-#include "dataplane/net/net_xdp_socket.h"
-#include "dataplane/net/port_buffers.h"
-#include "dataplane/net/port_driver.h"
-#include "dataplane/net/port_kernel.h"
+#include "dataplane/net/socket/net_xdp_socket.h"
+#include "dataplane/net/socket/port_buffers.h"
+#include "dataplane/net/host/port_driver.h"
+#include "dataplane/net/host/port_kernel.h"
 #include "dataplane/net/port_reason.h"
 #include "dataplane/net/port_steer.h"
 #include "dataplane/net/port_wake.h"
-#include "dataplane/net/port_xdp.h"
+#include "dataplane/net/socket/port_xdp.h"
 
 /* Each thread caches this many packet buffers. A pool that grows on demand caches fewer, but some:
  * a thread that is preempted while it uses the pool's ring makes all others spin.

@@ -11,10 +11,10 @@
 #include <string.h>
 #include <time.h>
 
-#include "dataplane/net/port_lower.h"
+#include "dataplane/net/host/port_lower.h"
 #include "dataplane/net/port_restart.h"
 #include "dataplane/net/port_setup.h"
-#include "storage/thread_start.h"
+#include "storage/base/thread_start.h"
 
 #define ROUND_NS 200000000
 /* Extended counters are read, and a failed restart is repeated, once in this many checks of the

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dataplane/net/failure.h"
+#include "dataplane/net/host/failure.h"
 #include "dataplane/net/port.h"
 #include "dataplane/net/port_counters.h"
 #include "dataplane/net/port_trial.h"

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 /* A queue is dead after this many checks in which only it was given frames and the card sent none.
  */

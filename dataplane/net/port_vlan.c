@@ -4,7 +4,7 @@
 
 #include <rte_ether.h>
 
-#include "dataplane/net/packet_format.h"
+#include "dataplane/net/packet/packet_format.h"
 #include "dataplane/wire/wire_codec.h"
 
 /* These bits of a tag are the VLAN's number. The others give the frame's priority. */

@@ -4,7 +4,7 @@
 
 #include <sys/socket.h>
 
-#include "dataplane/net/port_kernel.h"
+#include "dataplane/net/host/port_kernel.h"
 
 static bool is_among(int fd, const int *fds, uint32_t count)
 {

@@ -11,7 +11,7 @@
 #include "dataplane/proxy/proxy.h"
 #include "dataplane/proxy/proxy_window.h"
 #include "dataplane/wire/wire_partition.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 
 /* At most DATAGRAMS_MAX datagrams are in use, and FILLING_MAX of them accept further requests. */
 #define DATAGRAMS_MAX PROXY_DATAGRAMS_MAX

@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "dataplane/wire/wire_copy.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 /* An owner sends at most so many copies of one partition at once: its backups, and one that is to
  * replace another.

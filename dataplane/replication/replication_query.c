@@ -12,7 +12,7 @@
 #include "dataplane/replication/replication_wait.h"
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_query.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 
 /* Writes are not forwarded for so long after their partition was lost. By then a worker has seen
  * all that waited in its queues.

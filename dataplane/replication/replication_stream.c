@@ -14,8 +14,8 @@
 
 #include "dataplane/replication/replication_window.h"
 #include "dataplane/transport/transport_part_copy.h"
-#include "storage/bytes.h"
-#include "storage/item.h"
+#include "storage/base/bytes.h"
+#include "storage/memory/item.h"
 
 /* Without borrowing, a stream holds PAYLOADS_MIN full datagrams, but at most OWN_SIZE_MAX bytes. */
 #define PAYLOADS_MIN 128u

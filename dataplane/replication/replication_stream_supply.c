@@ -7,7 +7,7 @@
 #include <assert.h>
 #include <malloc.h>
 
-#include "storage/item_memory.h"
+#include "storage/memory/item_memory.h"
 
 /* A stream's queue of held replies is sized for so many of the largest replies. */
 #define HELD_FRAMES 256u

@@ -9,7 +9,7 @@
 
 #include "dataplane/resp/resp_parser.h"
 #include "dataplane/wire/wire_keys.h"
-#include "storage/database.h"
+#include "storage/memory/database.h"
 
 /* A key of database n is stored behind the bytes 0xff and n. A key of database 0 is stored as it
  * is, so that all other clients share it, unless it is empty or begins with 0xff. What would be

@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "dataplane/wire/wire_format.h"
-#include "storage/counter.h"
-#include "storage/mapping.h"
+#include "storage/base/counter.h"
+#include "storage/base/mapping.h"
 
 #define NONE UINT32_MAX
 #define NO_BLOCK 0u

@@ -7,10 +7,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dataplane/net/net_network_list.h"
+#include "dataplane/net/packet/net_network_list.h"
 #include "dataplane/session/age_list.h"
 #include "dataplane/crypto/siphash.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 /* Sessions of one worker when the options name no number: 64 bytes each, and 12 for the index and
  * the order of age.

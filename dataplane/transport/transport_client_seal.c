@@ -11,7 +11,7 @@
 
 #include "dataplane/core/request_reply.h"
 #include "dataplane/wire/wire_opcode.h"
-#include "storage/reclaim.h"
+#include "storage/memory/reclaim.h"
 
 static_assert(WORKER_COUNT_MAX << SESSION_WORKER_SHIFT <= WIRE_SESSION_SEALED &&
 		      WORKER_COUNT_MAX <= WIRE_CLIENT_SEALER,

@@ -5,9 +5,9 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "dataplane/net/port_buffers.h"
+#include "dataplane/net/socket/port_buffers.h"
 #include "dataplane/transport/transport_long_datagram.h"
-#include "storage/item_class.h"
+#include "storage/memory/item_class.h"
 
 /* The pool has this many long buffers for each core: one for each parked request, and the rest for
  * bursts, mailboxes, reassembly and replies that a front has not sent yet.

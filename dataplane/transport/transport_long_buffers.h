@@ -4,7 +4,7 @@
 #define DATAPLANE_TRANSPORT_TRANSPORT_LONG_BUFFERS_H
 
 #include "dataplane/core/core_state.h"
-#include "storage/item_memory.h"
+#include "storage/memory/item_memory.h"
 
 /* A buffer is made when it is first needed. The node has reserved memory for all buffers of its
  * port, but a port of the kernel seldom makes them all. Long buffers take what it leaves, and

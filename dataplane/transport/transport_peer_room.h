@@ -6,7 +6,7 @@
 #define DATAPLANE_TRANSPORT_TRANSPORT_PEER_ROOM_H
 
 #include "dataplane/core/core_state.h"
-#include "dataplane/net/port_datagram.h"
+#include "dataplane/net/socket/port_datagram.h"
 
 #define PEER_ROOM_MIN (64u << 10)
 /* A port without sockets counts as having a receive buffer of this many bytes. */

@@ -11,7 +11,7 @@
 
 #include <sys/uio.h>
 
-#include "dataplane/net/port_datagram.h"
+#include "dataplane/net/socket/port_datagram.h"
 #include "dataplane/transport/transport_lent_part.h"
 #include "dataplane/wire/wire_segment.h"
 #include "dataplane/wire/wire_udp_series.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "dataplane/wire/wire_codec.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 enum map_offset {
 	AT_PARTITION_COUNT = 0,

@@ -8,7 +8,7 @@
 
 #include "dataplane/wire/wire_codec.h"
 
-/* An item's CAS value is its version, unless extended metadata (storage/item.h) tells another one.
+/* An item's CAS value is its version, unless extended metadata (storage/memory/item.h) tells another one.
  * With BY_CAS an operation compares and tells CAS values instead of versions, and a touch leaves
  * the CAS value as it is.
  *

@@ -3,7 +3,7 @@
 #include "dataplane/wire/wire_partition.h"
 
 #include "dataplane/wire/wire_codec.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>

@@ -10,7 +10,7 @@
 #endif
 
 #include "dataplane/wire/wire_codec.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 static_assert(PARTITION_COUNT_MAX <= WIRE_SLOT_COUNT, "each partition has a slot");
 

@@ -13,7 +13,7 @@
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/worker/request_room.h"
 #include "dataplane/worker/worker_read_rule.h"
-#include "storage/bytes.h"
+#include "storage/base/bytes.h"
 #include "storage/large_value.h"
 
 /* Overrides the extended metadata and the expiry of the item that a write creates. */

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "dataplane/wire/wire_node_address.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 
 enum request_note_kind {
 	/* The request is a sample of the keys that are asked for. */

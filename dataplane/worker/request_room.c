@@ -6,7 +6,7 @@
 
 #include "dataplane/replication/replication_hooks.h"
 #include "dataplane/worker/worker_key_walk.h"
-#include "storage/database.h"
+#include "storage/memory/database.h"
 #include "storage/shard_loan.h"
 
 static bool is_longer(const struct item *old, uint32_t value_size)

@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "dataplane/wire/wire_format.h"
-#include "storage/counter.h"
+#include "storage/base/counter.h"
 
 /* A histogram of request times has this many upper limits of buckets, from 100 ns to 8 s. Each
  * decade has 1, 1.2, 1.5, 2, 2.5, 3, 4, 5, 6 and 8. A limit belongs to its bucket. One more bucket

@@ -2,7 +2,7 @@
 /* Scans a partition's slots, and skips parts, scripts, and expired or flushed items. */
 #include "dataplane/worker/worker_key_walk.h"
 
-#include "storage/database.h"
+#include "storage/memory/database.h"
 #include "storage/large_value.h"
 
 /* Resumes the scan at the cursor, or at slot 0 if the cursor is new or the partition's epoch has

@@ -30,7 +30,7 @@ RULES = [
     ("parse", r"", r"packet_parse|wire_opcode"),
     ("session", r"(request_)?session_.*", r""),
     ("hash", r"key_digest.*|wire_partition_.*|judge_.*", r""),
-    ("hash", r"", r"xxhash|wire_partition|storage/key\.c"),
+    ("hash", r"", r"xxhash|wire_partition|storage/base/key\.c"),
     ("compare", r"key_bytes_equal|compare_keys|is_(same|item_of)_key|index_lookup_end|shard_lookup_end|settle.*", r""),
     ("replay", r"", r"replay_window"),
     ("index", r"begin_lookup|finish_lookup|shard_lookup.*", r""),

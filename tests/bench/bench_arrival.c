@@ -13,7 +13,7 @@
 
 #include "dataplane/core/core_state.h"
 #include "dataplane/wire/wire_format.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 #include "tests/bench/bench_median.h"
 
 #define PEAK_SHARE 0.8

@@ -19,7 +19,7 @@
 
 #include "dataplane/replication/replication_core.h"
 #include "dataplane/worker/core_loop.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 #include "tests/bench/bench_median.h"
 #include "tests/unit/unit_node.h"
 #include "tests/unit/unit_require.h"

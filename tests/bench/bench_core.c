@@ -17,7 +17,7 @@
 #include <urcu-qsbr.h>
 
 #include "dataplane/worker/core_loop.h"
-#include "storage/grace_thread.h"
+#include "storage/memory/grace_thread.h"
 #include "tests/bench/bench_median.h"
 #include "tests/bench/bench_node.h"
 

@@ -23,11 +23,11 @@
 #include <string.h>
 #include <valgrind/callgrind.h>
 
-#include "dataplane/net/packet_build.h"
+#include "dataplane/net/packet/packet_build.h"
 #include "dataplane/wire/wire_format.h"
 #include "dataplane/worker/core_burst.h"
 #include "dataplane/worker/core_loop.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 #include "tests/bench/bench_arrival.h"
 #include "tests/bench/bench_median.h"
 #include "tests/bench/bench_node.h"

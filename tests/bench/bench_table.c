@@ -25,8 +25,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "storage/item_memory.h"
-#include "storage/prng.h"
+#include "storage/memory/item_memory.h"
+#include "storage/base/prng.h"
 #include "storage/shard.h"
 #include "tests/bench/bench_median.h"
 #include "tests/bench/swiss_table.h"

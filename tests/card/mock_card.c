@@ -18,7 +18,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "dataplane/net/packet_format.h"
+#include "dataplane/net/packet/packet_format.h"
 #include "dataplane/wire/wire_codec.h"
 
 #define REAL(name) ((__typeof__(&(name)))dlsym(RTLD_NEXT, #name))

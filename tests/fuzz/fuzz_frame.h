@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dataplane/net/packet_parse.h"
+#include "dataplane/net/packet/packet_parse.h"
 
 /* The node that frames are for: 02:47:00:00:00:01, 10.1.1.1, ports 7700..7703. */
 void fuzz_local_init(struct packet_local *local);

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/net/packet_build.h"
+#include "dataplane/net/packet/packet_build.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_map.h"
 #include "dataplane/worker/core_burst.h"

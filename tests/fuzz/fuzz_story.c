@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "dataplane/net/packet_build.h"
+#include "dataplane/net/packet/packet_build.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_map.h"
 #include "dataplane/wire/wire_meta.h"

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/admin/admin_http.h"
-#include "controlplane/admin/cluster_routes.h"
-#include "controlplane/admin/migration_routes_parts.h"
+#include "controlplane/admin/http/admin_http.h"
+#include "controlplane/admin/routes/cluster_routes.h"
+#include "controlplane/admin/routes/migration_routes_parts.h"
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"

@@ -4,7 +4,7 @@
 
 #include "dataplane/replication/replication_apply.h"
 #include "dataplane/replication/replication_stream.h"
-#include "storage/item_memory.h"
+#include "storage/memory/item_memory.h"
 #include "storage/shard_copy.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/storage/shard_fixture.h"

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/ctl/cluster_view.h"
-#include "controlplane/ctl/migration_view.h"
-#include "controlplane/ctl/node_view.h"
+#include "controlplane/ctl/views/cluster_view.h"
+#include "controlplane/ctl/views/migration_view.h"
+#include "controlplane/ctl/views/node_view.h"
 #include "tests/fuzz/fuzz.h"
 
 #define INPUT_SIZE_MAX 16384u

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <sys/queue.h>
 
-#include "controlplane/admin/item_http.h"
+#include "controlplane/admin/routes/item_http.h"
 #include "tests/fuzz/fuzz.h"
 
 /* A text of as many bytes as the next one says, up to its first zero. */

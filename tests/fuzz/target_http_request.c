@@ -3,7 +3,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "controlplane/admin/http_request.h"
+#include "controlplane/admin/http/http_request.h"
 #include "tests/fuzz/fuzz.h"
 
 #define BODY_SIZE_MAX 64u

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The pages of records and keys that godwitctl backup reads. */
-#include "controlplane/ctl/item_page.h"
+#include "controlplane/ctl/bulk/item_page.h"
 #include "tests/fuzz/fuzz.h"
 
 static void walk(json_t *json)

@@ -6,7 +6,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "controlplane/ctl/item_reader.h"
+#include "controlplane/ctl/bulk/item_reader.h"
 #include "controlplane/util/json_bytes.h"
 #include "dataplane/client/godwit.h"
 #include "tests/fuzz/fuzz.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/net/packet_build.h"
+#include "dataplane/net/packet/packet_build.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/fuzz_frame.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Sealed datagrams at a node: any bytes from an intruder, and any text that a member has sealed with a right key. */
-#include "dataplane/net/packet_build.h"
+#include "dataplane/net/packet/packet_build.h"
 #include "dataplane/transport/transport_part_copy.h"
 #include "dataplane/wire/wire_segment.h"
 #include "tests/fuzz/fuzz.h"

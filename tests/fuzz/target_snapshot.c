@@ -6,7 +6,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "storage/snapshot_reader.h"
+#include "storage/snapshot/snapshot_reader.h"
 #include "tests/fuzz/fuzz.h"
 
 static int fd = -1;

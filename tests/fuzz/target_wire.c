@@ -7,7 +7,7 @@
 #include "dataplane/wire/wire_map.h"
 #include "dataplane/wire/wire_part.h"
 #include "dataplane/wire/wire_transfer.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 #include "tests/fuzz/fuzz.h"
 
 #define BODY_SIZE_MAX 65536u

@@ -15,7 +15,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "dataplane/net/packet_format.h"
+#include "dataplane/net/packet/packet_format.h"
 #include "dataplane/net/port.h"
 
 /* The longer no frame has come, the longer it sleeps. */

@@ -8,7 +8,7 @@
 #include "controlplane/recovery/contract.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/recovery/recovery_state.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 #include "tests/simulation/sim_checks_saved.h"
 #include "tests/simulation/sim_state.h"
 

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/net/packet_build.h"
-#include "dataplane/net/packet_parse.h"
+#include "dataplane/net/packet/packet_build.h"
+#include "dataplane/net/packet/packet_parse.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_map.h"
 #include "dataplane/wire/wire_part.h"

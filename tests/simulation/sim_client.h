@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "dataplane/wire/wire_query.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 #include "tests/simulation/sim_history.h"
 #include "tests/unit/unit_node.h"
 

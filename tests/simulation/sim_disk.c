@@ -112,7 +112,7 @@ void sim_disk_select(struct sim_disk *disk, struct reader *reader)
 	selected_reader = reader;
 }
 
-/* ---- storage/snapshot_file.h ---- */
+/* ---- storage/snapshot/snapshot_file.h ---- */
 
 static void write_at(int fd, uint64_t at, const uint8_t *bytes, size_t size)
 {

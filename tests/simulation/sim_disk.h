@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A node's disk, which outlives its process. It stands in for storage/snapshot_file.c and controlplane/snapshot/snapshot_job.c, which are then not taken
+/* A node's disk, which outlives its process. It stands in for storage/snapshot/snapshot_file.c and controlplane/snapshot/snapshot_job.c, which are then not taken
  * from the libraries: the file is in memory, and a job is done when it has been asked for often enough.
  */
 #ifndef TESTS_SIMULATION_SIM_DISK_H
@@ -7,10 +7,10 @@
 
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
-#include "storage/prng.h"
-#include "storage/reader.h"
-#include "storage/snapshot_file.h"
-#include "storage/snapshot_reader.h"
+#include "storage/base/prng.h"
+#include "storage/base/reader.h"
+#include "storage/snapshot/snapshot_file.h"
+#include "storage/snapshot/snapshot_reader.h"
 #include "tests/simulation/sim_history.h"
 
 struct snapshot_file {

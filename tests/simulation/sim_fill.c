@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Nodes whose memory and index fill, and invariant 22: a healthy backup keeps its copy, whichever limit is reached. */
-#include "dataplane/net/packet_format.h"
+#include "dataplane/net/packet/packet_format.h"
 #include "dataplane/wire/wire_copy.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_partition.h"
-#include "storage/item_memory.h"
+#include "storage/memory/item_memory.h"
 #include "tests/simulation/sim_state.h"
 
 #define FILL_ONE_IN 12u

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/net/packet_format.h"
+#include "dataplane/net/packet/packet_format.h"
 #include "dataplane/wire/wire_codec.h"
 
 /* Nobody promises anything about copies of requests that are older; see docs/internals/protocol.md. */

@@ -2,7 +2,7 @@
 /* Pipes break and their nodes die at each frame, and kept copies catch up or give way. */
 #include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/recovery/recovery_state.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 #include "tests/simulation/move_scenes.h"
 
 enum pipe_fault { KILL_SOURCE, KILL_TARGET, BREAK_PIPE, PIPE_FAULT_COUNT };

@@ -12,7 +12,7 @@
 #include "controlplane/daemon/cluster_dispatch.h"
 #include "controlplane/recovery/contract.h"
 #include "dataplane/wire/wire_format.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 #include "tests/simulation/quiet_scenes.h"
 
 /* Others may take the partitions of a silent node after an election, its suspension and its lease.

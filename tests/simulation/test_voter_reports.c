@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* These scenes show what JSON, metrics and cluster check tell an operator about the voters. */
 #include "controlplane/admin/cluster_json.h"
-#include "controlplane/admin/metrics_health.h"
+#include "controlplane/admin/routes/metrics_health.h"
 #include "controlplane/bus/bus_transport.h"
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/cluster_state.h"

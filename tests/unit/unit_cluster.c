@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/net/packet_build.h"
+#include "dataplane/net/packet/packet_build.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_require.h"
 #include "tests/unit/unit_scan.h"

@@ -9,8 +9,8 @@
 #include <urcu-qsbr.h>
 
 #include "dataplane/core/core_time.h"
-#include "dataplane/net/packet_build.h"
-#include "dataplane/net/port_buffers.h"
+#include "dataplane/net/packet/packet_build.h"
+#include "dataplane/net/socket/port_buffers.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/replication/replication_core.h"
@@ -22,7 +22,7 @@
 #include "dataplane/transport/transport_peer_seal.h"
 #include "dataplane/transport/transport_segment_cut.h"
 #include "dataplane/worker/request_dispatch.h"
-#include "storage/item_memory.h"
+#include "storage/memory/item_memory.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_require.h"
 

@@ -9,10 +9,10 @@
 #include <sys/wait.h>
 
 #include "controlplane/ctl/admin_client.h"
-#include "controlplane/ctl/cluster_view.h"
-#include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/views/cluster_view.h"
+#include "controlplane/ctl/text/json_path.h"
 #include "controlplane/ctl/playground/playground_view.h"
-#include "controlplane/ctl/secure_files.h"
+#include "controlplane/ctl/setup/secure_files.h"
 
 #define LOOK_MS 100
 #define ANSWER_MS 250 /* of a node, and for a request to follow its connection */

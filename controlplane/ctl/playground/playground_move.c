@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "controlplane/ctl/admin_client.h"
-#include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/text/json_path.h"
 #include "controlplane/ctl/playground/playground_site.h"
 #include "controlplane/ctl/playground/skewed_load.h"
 #include "controlplane/util/printable.h"

@@ -9,7 +9,7 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 
-#include "controlplane/ctl/cluster_key.h"
+#include "controlplane/ctl/setup/cluster_key.h"
 #include "controlplane/util/printable.h"
 
 #define OWN_SETTING_COUNT_MAX 24u

@@ -8,7 +8,7 @@
 
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/global_options.h"
-#include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/text/json_path.h"
 #include "controlplane/ctl/playground/playground_node.h"
 #include "controlplane/util/printable.h"
 #include "controlplane/ctl/playground/skewed_load.h"

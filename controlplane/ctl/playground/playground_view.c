@@ -2,7 +2,7 @@
 /* Lines that begin with four blanks are commands, which work when they are pasted in their order. */
 #include "controlplane/ctl/playground/playground_view.h"
 
-#include "controlplane/ctl/table.h"
+#include "controlplane/ctl/text/table.h"
 
 static void print_nodes(const struct playground_site *site, const struct playground_plan *plan,
 			const pid_t *pids, FILE *out)

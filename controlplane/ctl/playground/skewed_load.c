@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "controlplane/ctl/admin_client.h"
-#include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/text/json_path.h"
 #include "dataplane/wire/wire_partition.h"
 
 #define BATCH_MS 20u

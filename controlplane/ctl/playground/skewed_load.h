@@ -3,7 +3,7 @@
 #ifndef CONTROLPLANE_CTL_PLAYGROUND_SKEWED_LOAD_H
 #define CONTROLPLANE_CTL_PLAYGROUND_SKEWED_LOAD_H
 
-#include "controlplane/ctl/transfer.h"
+#include "controlplane/ctl/bulk/transfer.h"
 
 #define SKEWED_LOAD_KEY_COUNT 5000u /* each is used once a second */
 #define SKEWED_LOAD_HOT_PERCENT 70u

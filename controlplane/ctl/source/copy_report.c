@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/text/json_path.h"
 #include "controlplane/util/printable.h"
 #include "dataplane/resp/resp_rule_table.h"
 

@@ -13,7 +13,7 @@
 #include <sys/param.h>
 
 #include "controlplane/ctl/source/source.h"
-#include "controlplane/ctl/transfer.h"
+#include "controlplane/ctl/bulk/transfer.h"
 
 #define LINE_SIZE_MAX 4096u
 #define STATS_LINES_MAX 10000u

@@ -4,7 +4,7 @@
 
 #include <sys/param.h>
 
-#include "controlplane/ctl/transfer.h"
+#include "controlplane/ctl/bulk/transfer.h"
 
 /* A hash tells its size only by being read. */
 #define REPLY_SIZE_MAX (1u << 30)

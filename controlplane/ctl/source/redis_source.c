@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "controlplane/ctl/source/redis_fetch.h"
-#include "controlplane/ctl/transfer.h"
+#include "controlplane/ctl/bulk/transfer.h"
 
 #define SCAN_COUNT 1000
 #define CURSOR_SIZE 64u

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "controlplane/ctl/transfer.h"
+#include "controlplane/ctl/bulk/transfer.h"
 
 bool source_expect_process(struct source *source, struct source_stream *stream,
 			   const char process[SOURCE_PROCESS_SIZE])

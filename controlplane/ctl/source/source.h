@@ -9,7 +9,7 @@
 
 #include <jansson.h>
 
-#include "controlplane/ctl/item_line.h"
+#include "controlplane/ctl/bulk/item_line.h"
 #include "controlplane/ctl/source/source_stream.h"
 
 /* A reader gives up when the source has let it make no progress for so long. */

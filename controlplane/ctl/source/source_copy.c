@@ -12,11 +12,11 @@
 #include <sys/param.h>
 
 #include "controlplane/ctl/admin_client.h"
-#include "controlplane/ctl/cluster_link.h"
-#include "controlplane/ctl/item_page.h"
-#include "controlplane/ctl/item_writer.h"
-#include "controlplane/ctl/json_path.h"
-#include "controlplane/ctl/key_listing.h"
+#include "controlplane/ctl/bulk/cluster_link.h"
+#include "controlplane/ctl/bulk/item_page.h"
+#include "controlplane/ctl/bulk/item_writer.h"
+#include "controlplane/ctl/text/json_path.h"
+#include "controlplane/ctl/bulk/key_listing.h"
 #include "controlplane/ctl/source/copy_report.h"
 #include "controlplane/ctl/source/key_set.h"
 #include "controlplane/util/printable.h"

@@ -10,7 +10,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "controlplane/ctl/transfer.h"
+#include "controlplane/ctl/bulk/transfer.h"
 #include "controlplane/util/tls_context.h"
 #include "dataplane/wire/wire_node_address.h"
 

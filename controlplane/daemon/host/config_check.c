@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "controlplane/admin/admin_http.h"
+#include "controlplane/admin/http/admin_http.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/config/memcached_users.h"
 #include "controlplane/config/options_tls.h"
@@ -25,8 +25,8 @@
 #include "controlplane/daemon/host/host_check.h"
 #include "controlplane/daemon/host/memory_plan.h"
 #include "controlplane/snapshot/snapshot_found.h"
-#include "dataplane/net/net_eal_folder.h"
-#include "storage/snapshot_file.h"
+#include "dataplane/net/host/net_eal_folder.h"
+#include "storage/snapshot/snapshot_file.h"
 
 #define ERROR_SIZE 512u
 

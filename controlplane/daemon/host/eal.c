@@ -12,8 +12,8 @@
 #include <sys/types.h>
 #include <unistd.h>
 
-#include "dataplane/net/net_eal_folder.h"
-#include "storage/mapping.h"
+#include "dataplane/net/host/net_eal_folder.h"
+#include "storage/base/mapping.h"
 
 /* One whole line of DPDK's log. */
 static void write_line(struct eal_log *eal_log)

@@ -9,9 +9,9 @@
 #include "controlplane/daemon/host/memory_plan.h"
 #include "controlplane/daemon/host/placement.h"
 #include "dataplane/net/port.h"
-#include "dataplane/net/port_buffers.h"
+#include "dataplane/net/socket/port_buffers.h"
 #include "dataplane/net/port_wake.h"
-#include "storage/item_memory.h"
+#include "storage/memory/item_memory.h"
 
 /* "1023," for each CPU, and "64@1023," for each worker */
 #define CPU_LIST_SIZE (5u * HOST_CPU_MAX)

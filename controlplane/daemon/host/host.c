@@ -13,8 +13,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "dataplane/net/port_kernel.h"
-#include "dataplane/net/port_pci.h"
+#include "dataplane/net/host/port_kernel.h"
+#include "dataplane/net/host/port_pci.h"
 
 #define MEMINFO_SIZE 8192u
 #define MORE_THAN_LIMIT ((rlim_t)1 << 20)

@@ -14,11 +14,11 @@
 #include "controlplane/daemon/host/dataplane_options.h"
 #include "dataplane/dataplane_front.h"
 #include "dataplane/net/port_check.h"
-#include "dataplane/net/port_host.h"
-#include "dataplane/net/port_kernel.h"
-#include "dataplane/net/port_lower.h"
-#include "dataplane/net/port_pci.h"
-#include "dataplane/net/port_route.h"
+#include "dataplane/net/host/port_host.h"
+#include "dataplane/net/host/port_kernel.h"
+#include "dataplane/net/host/port_lower.h"
+#include "dataplane/net/host/port_pci.h"
+#include "dataplane/net/host/port_route.h"
 
 #define ERROR_SIZE 512u
 /* Descriptors of a node with a tap, a snapshot and a few connections, and those of each worker. */

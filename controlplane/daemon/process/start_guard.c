@@ -8,7 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "storage/thread_start.h"
+#include "storage/base/thread_start.h"
 
 /* How often the thread looks. */
 #define LOOK_NS 100000000

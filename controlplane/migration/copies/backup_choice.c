@@ -6,7 +6,7 @@
 #include <math.h>
 #include <stddef.h>
 
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 
 #define HOLDS UINT32_MAX
 

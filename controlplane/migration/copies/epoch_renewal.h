@@ -6,7 +6,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/manager_state.h"
 #include "storage/partition.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 
 /* The last quarter is left for a cluster that cannot decide at once: it lasts three days at a million writes a second. */
 #define RENEWAL_SEQUENCE (UINT64_C(3) << (VERSION_SEQUENCE_BITS - 2))

@@ -4,7 +4,7 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/manager_state.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 
 /* The sweep passes a slice of so many partitions in so many milliseconds. */
 #define SLICE_COUNT 256u

@@ -6,7 +6,7 @@
 #include "controlplane/membership/node_session.h"
 #include "controlplane/migration/copies/manager_state.h"
 #include "dataplane/wire/wire_format.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 
 static bool is_candidate(const struct replica_manager *manager, const struct member *member)
 {

@@ -22,7 +22,7 @@
 #include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/recovery/contract.h"
 #include "dataplane/wire/wire_format.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 
 /* Both ends compute the number of the copy in the opposite direction, so the former owner need not
  * wait for a RESUME.

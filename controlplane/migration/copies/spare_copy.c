@@ -6,7 +6,7 @@
 #include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
 #include "dataplane/inspect/inspect_memory.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 
 /* A node that is back waits so long for a plan. */
 #define PLAN_MS 10000u

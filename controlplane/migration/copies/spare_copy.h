@@ -21,7 +21,7 @@
 #define CONTROLPLANE_MIGRATION_COPIES_SPARE_COPY_H
 
 #include "controlplane/migration/sync/migration.h"
-#include "storage/room.h"
+#include "storage/index/room.h"
 
 struct replica_manager;
 struct replica;

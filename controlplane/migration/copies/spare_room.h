@@ -8,7 +8,7 @@
 #ifndef CONTROLPLANE_MIGRATION_COPIES_SPARE_ROOM_H
 #define CONTROLPLANE_MIGRATION_COPIES_SPARE_ROOM_H
 
-#include "storage/room.h"
+#include "storage/index/room.h"
 
 struct dataplane;
 struct replica_manager;

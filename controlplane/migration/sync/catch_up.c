@@ -11,7 +11,7 @@
 
 #include "dataplane/wire/wire_codec.h"
 #include "storage/partition_export.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 
 #define AT_BITS sizeof(uint64_t)
 /* Hashing so many batches of items costs about as much as sending one. */

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "dataplane/wire/wire_codec.h"
-#include "storage/bytes.h"
+#include "storage/base/bytes.h"
 #include "storage/large_value.h"
 #include "storage/record.h"
 

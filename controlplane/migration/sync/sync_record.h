@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "storage/item.h"
+#include "storage/memory/item.h"
 
 /* A record, numbers in network byte order:
  *
@@ -18,7 +18,7 @@
  *      +----------+-----------------+-------------+-----------+------+=====+=======+
  *
  * Flags: 0x01 a tombstone; 0x02 the value ends with 4 bytes of client flags, which are not 0; 0x04 a part, 0x10 the manifest of a
- * large value (storage/large_value.h); 0x08 a flush of the partition, at once or when 'expires at' has come; 0x20 extended metadata (storage/item.h)
+ * large value (storage/large_value.h); 0x08 a flush of the partition, at once or when 'expires at' has come; 0x20 extended metadata (storage/memory/item.h)
  * follows the value, before the client flags. A flush with a value of one byte is that of this database.
  *
  * The value size has 14 bits; above them 0x4000 is ITEM_USED and 0x8000 is

@@ -7,8 +7,8 @@
 
 #include "dataplane/dataplane.h"
 #include "dataplane/inspect/inspect_watch.h"
-#include "storage/room.h"
-#include "storage/version.h"
+#include "storage/index/room.h"
+#include "storage/base/version.h"
 
 struct reading {
 	struct partition_traffic counted;

@@ -11,7 +11,7 @@
 #include "controlplane/placement/balance/balance_obstacle.h"
 #include "controlplane/placement/balance/plan_homes.h"
 #include "controlplane/placement/contract.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 
 /* So long after the last move, the room that members announce is current. */
 #define CALM_MS 2500u

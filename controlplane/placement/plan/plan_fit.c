@@ -10,8 +10,8 @@
 #include <sys/param.h>
 
 #include "controlplane/placement/plan/layout.h"
-#include "storage/item_class.h"
-#include "storage/prng.h"
+#include "storage/memory/item_class.h"
+#include "storage/base/prng.h"
 
 /* A plan ends after about so many looks at an exchange, and one step after a part of them. */
 #define LOOKS_MAX 2000000u

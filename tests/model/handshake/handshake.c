@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "dataplane/client/client.h"
-#include "dataplane/net/packet_format.h"
+#include "dataplane/net/packet/packet_format.h"
 #include "tests/model/model_options.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_login.h"

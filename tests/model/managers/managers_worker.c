@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "dataplane/inspect/inspect_memory.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 #include "tests/model/managers/managers.h"
 
 /* PINGs are judged as in core_peer_link.c. */

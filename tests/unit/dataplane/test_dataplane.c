@@ -9,7 +9,7 @@
 #include <urcu-qsbr.h>
 
 #include "dataplane/dataplane.h"
-#include "dataplane/net/packet_build.h"
+#include "dataplane/net/packet/packet_build.h"
 #include "dataplane/net/port.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_partition.h"

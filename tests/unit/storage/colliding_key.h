@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "storage/key.h"
+#include "storage/base/key.h"
 
 #define COLLIDING_KEY_SIZE 32u
 

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <urcu-qsbr.h>
 
-#include "storage/item_memory.h"
+#include "storage/memory/item_memory.h"
 #include "storage/shard.h"
 #include "tests/unit/unit.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Large values against a model: written in pieces, overwritten, touched, expired, evicted, compacted. */
-#include "storage/item_class.h"
+#include "storage/memory/item_class.h"
 #include "tests/unit/storage/large_fixture.h"
 
 #define KEYS 40u

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "storage/database.h"
-#include "storage/index_table.h"
-#include "storage/slot_space.h"
-#include "storage/version.h"
+#include "storage/memory/database.h"
+#include "storage/index/index_table.h"
+#include "storage/memory/slot_space.h"
+#include "storage/base/version.h"
 #include "tests/unit/unit.h"
 
 #define SLOT_MAX 4000u

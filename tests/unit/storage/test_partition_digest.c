@@ -2,7 +2,7 @@
 /* The digest of a partition: equal for the same set of live writes, different otherwise, whatever
  * the history.
  */
-#include "storage/version.h"
+#include "storage/base/version.h"
 #include "tests/unit/storage/shard_fixture.h"
 
 #define KEYS 600u

@@ -4,10 +4,10 @@
 
 #include <pthread.h>
 
-#include "storage/grace_thread.h"
-#include "storage/index_table.h"
-#include "storage/slot_space.h"
-#include "storage/version.h"
+#include "storage/memory/grace_thread.h"
+#include "storage/index/index_table.h"
+#include "storage/memory/slot_space.h"
+#include "storage/base/version.h"
 #include "tests/unit/storage/shard_fixture.h"
 #include "tests/unit/unit_scan.h"
 #include "tests/unit/unit_shipped.h"

@@ -2,7 +2,7 @@
 /* A partition that comes from elsewhere: staged, invisible, taken over as a whole or thrown away.
  */
 #include "storage/partition_export.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 #include "tests/unit/storage/shard_fixture.h"
 #include "tests/unit/unit_scan.h"
 #include "tests/unit/unit_shipped.h"

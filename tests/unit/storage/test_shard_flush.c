@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Flushes: what a partition had is absent and not counted from that moment on, and its memory comes back. */
 #include "storage/partition_export.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 #include "tests/unit/storage/shard_fixture.h"
 
 #define KEYS 1000u

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Items and the index in one limit: slabs are set aside for tables, and come back. */
-#include "storage/resident_range.h"
+#include "storage/memory/resident_range.h"
 #include "storage/shard_state.h"
 #include "tests/unit/storage/shard_fixture.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A new copy gets batches of a scan and its owner's writes in any order: the newer version of a key wins. */
 #include "storage/shard_copy.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 #include "tests/unit/storage/large_fixture.h"
 #include "tests/unit/unit_scan.h"
 #include "tests/unit/unit_shipped.h"

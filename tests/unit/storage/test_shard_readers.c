@@ -6,7 +6,7 @@
 #include <dlfcn.h>
 #include <rte_hash.h>
 
-#include "storage/grace_thread.h"
+#include "storage/memory/grace_thread.h"
 #include "storage/partition_export.h"
 #include "storage/shard_state.h"
 #include "tests/unit/storage/shard_fixture.h"

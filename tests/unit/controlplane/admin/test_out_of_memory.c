@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "controlplane/admin/admin_http.h"
+#include "controlplane/admin/http/admin_http.h"
 #include "controlplane/admin/admin_relay.h"
 #include "controlplane/admin/cluster_json.h"
 #include "controlplane/health/node_watch.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/admin/request_json.h"
+#include "controlplane/admin/routes/request_json.h"
 #include "controlplane/util/json_bytes.h"
 #include "dataplane/core/request_local.h"
 #include "tests/unit/unit.h"

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "controlplane/admin/admin_access.h"
+#include "controlplane/admin/http/admin_access.h"
 #include "tests/unit/unit.h"
 
 /* The proofs of the secret "secret", and of an empty one. */

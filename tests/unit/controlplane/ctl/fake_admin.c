@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "controlplane/ctl/dispatch.h"
+#include "controlplane/ctl/commands/dispatch.h"
 #include "controlplane/ctl/global_options.h"
 #include "tests/unit/unit.h"
 

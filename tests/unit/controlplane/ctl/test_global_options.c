@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* godwitctl's command line: global options anywhere, commands by longest name. */
 #include "controlplane/ctl/admin_client.h"
-#include "controlplane/ctl/command_list.h"
-#include "controlplane/ctl/duration.h"
+#include "controlplane/ctl/commands/command_list.h"
+#include "controlplane/ctl/text/duration.h"
 #include "controlplane/ctl/global_options.h"
 #include "dataplane/client/client_default.h"
 #include "tests/unit/unit.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/ctl/command_list.h"
+#include "controlplane/ctl/commands/command_list.h"
 #include "tests/unit/unit.h"
 
 #define ALL_OPTIONS (ITEM_OPTION_TTL | ITEM_OPTION_RAW | ITEM_OPTION_INITIAL | ITEM_OPTION_VERSION)

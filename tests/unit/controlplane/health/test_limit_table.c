@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "controlplane/admin/admin_http.h"
+#include "controlplane/admin/http/admin_http.h"
 #include "controlplane/config/options.h"
 #include "controlplane/membership/node_health.h"
 #include "controlplane/util/log_writer.h"

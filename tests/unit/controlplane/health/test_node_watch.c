@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Rates and stalled workers, and the pages made of them, over a data plane that the test plays. */
-#include "controlplane/admin/admin_routes.h"
+#include "controlplane/admin/routes/admin_routes.h"
 #include "controlplane/admin/metrics_page.h"
 #include "controlplane/health/node_watch.h"
 #include "controlplane/membership/node_health.h"
-#include "storage/key.h"
+#include "storage/base/key.h"
 #include "tests/unit/unit.h"
 
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "storage/snapshot_reader.h"
+#include "storage/snapshot/snapshot_reader.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_dataplane.h"
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "controlplane/table/failover_times.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 #include "tests/unit/unit.h"
 
 /* The first voter is leaving and has no replacement. The second one has restarted without its memory. */

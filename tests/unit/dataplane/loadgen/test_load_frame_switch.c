@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "dataplane/net/packet_format.h"
+#include "dataplane/net/packet/packet_format.h"
 #include "tests/unit/unit.h"
 
 #define PORTS 3u

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "dataplane/proxy/proxy.h"
-#include "dataplane/net/packet_format.h"
+#include "dataplane/net/packet/packet_format.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/replication/replication_core.h"
 #include "dataplane/core/request_local.h"

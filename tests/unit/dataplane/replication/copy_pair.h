@@ -10,7 +10,7 @@
 
 #include "dataplane/replication/replication_apply.h"
 #include "dataplane/replication/replication_feed.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 #include "tests/unit/storage/large_fixture.h"
 #include "tests/unit/unit_shipped.h"
 

@@ -4,7 +4,7 @@
  */
 #include "dataplane/replication/replication_feed.h"
 
-#include "storage/version.h"
+#include "storage/base/version.h"
 #include "tests/unit/dataplane/replication/copy_pair.h"
 
 #define ITEMS 1000u /* several times BACKLOG_MAX */

@@ -3,7 +3,7 @@
 #include "dataplane/replication/replication_stream_supply.h"
 
 #include "dataplane/replication/replication_core.h"
-#include "storage/item_memory.h"
+#include "storage/memory/item_memory.h"
 #include "storage/partition_export.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_cluster.h"

@@ -3,7 +3,7 @@
 #include "dataplane/transport/transport_long_buffers.h"
 
 #include "dataplane/transport/transport_long_datagram.h"
-#include "storage/item_class.h"
+#include "storage/memory/item_class.h"
 #include "tests/unit/unit.h"
 
 #define SHARED_BYTES ((size_t)64 << 20)

@@ -2,7 +2,7 @@
 /* Long datagrams between two nodes and to clients: cut, gathered, lost, sealed, and beside a node that takes none. */
 #include <stdlib.h>
 
-#include "dataplane/net/packet_build.h"
+#include "dataplane/net/packet/packet_build.h"
 #include "dataplane/proxy/proxy.h"
 #include "storage/large_value.h"
 #include "tests/unit/unit.h"

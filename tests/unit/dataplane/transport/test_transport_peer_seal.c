@@ -2,7 +2,7 @@
 /* Nodes that seal, on a network where somebody records, changes, delays and replays their datagrams. */
 #include "dataplane/transport/transport_peer_seal.h"
 
-#include "dataplane/net/packet_build.h"
+#include "dataplane/net/packet/packet_build.h"
 #include "dataplane/replication/replication_core.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_cluster.h"

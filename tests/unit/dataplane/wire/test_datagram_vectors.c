@@ -10,7 +10,7 @@
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_map.h"
 #include "dataplane/wire/wire_partition.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 #include "tests/unit/unit.h"
 
 #define VERSION_OF(epoch, write) (UINT64_C(epoch) << VERSION_SEQUENCE_BITS | (write))

@@ -15,7 +15,7 @@
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/session/replay_window.h"
 #include "dataplane/session/session.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 #include "tests/unit/unit.h"
 
 static char manual[65536];

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "dataplane/wire/wire_codec.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 #include "tests/unit/unit.h"
 
 enum { NODES = 300 };

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "dataplane/wire/wire_partition.h"
-#include "storage/limits.h"
+#include "storage/base/limits.h"
 #include "tests/unit/unit.h"
 
 static uint32_t divide_bit_by_bit(const void *bytes, size_t size)

@@ -2,7 +2,7 @@
 /* The transfer of a large value, against a node of one value that refuses, shortens, reorders and overwrites. */
 #include "dataplane/wire/wire_transfer.h"
 
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 #include "tests/unit/unit.h"
 
 #define SIZE 50001u

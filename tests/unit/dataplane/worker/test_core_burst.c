@@ -2,7 +2,7 @@
 /* Frames of every kind through one core: who is answered, how long, and which counter tells. */
 #include <string.h>
 
-#include "dataplane/net/packet_build.h"
+#include "dataplane/net/packet/packet_build.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/worker/core_burst.h"
 #include "tests/unit/unit.h"

@@ -7,7 +7,7 @@
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/worker/core_loop.h"
 #include "storage/shard_state.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_node.h"
 

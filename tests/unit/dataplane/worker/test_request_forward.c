@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/net/packet_build.h"
+#include "dataplane/net/packet/packet_build.h"
 #include "dataplane/wire/wire_partition.h"
-#include "storage/version.h"
+#include "storage/base/version.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_cluster.h"
 

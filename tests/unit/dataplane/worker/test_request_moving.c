@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/net/packet_build.h"
+#include "dataplane/net/packet/packet_build.h"
 #include "dataplane/wire/wire_partition.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_cluster.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A full store takes each write that does not enlarge its item, and does not grow by that. */
-#include "storage/item_pool.h"
-#include "storage/room.h"
+#include "storage/memory/item_pool.h"
+#include "storage/index/room.h"
 #include "storage/shard_copy.h"
 #include "storage/shard_state.h"
 #include "tests/unit/dataplane/worker/story.h"

@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 #include "tests/unit/controlplane/table/owners_of.h"
 #include "tests/unit/unit.h"
 

@@ -6,7 +6,7 @@
 #include "controlplane/placement/balance/balance_verdict.h"
 #include "controlplane/placement/balance/load_table.h"
 #include "controlplane/placement/balance/move_ledger.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 #include "tests/unit/controlplane/table/owners_of.h"
 #include "tests/unit/unit.h"
 

@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "controlplane/placement/plan/plan.h"
-#include "storage/prng.h"
+#include "storage/base/prng.h"
 #include "tests/unit/unit.h"
 
 static struct {

@@ -48,6 +48,19 @@ class Includes(unittest.TestCase):
 
     def test_a_new_folder_needs_a_row(self):
         self.expect({"dataplane/other/a.c": ""}, "has no place for dataplane/other/")
+        self.expect({"controlplane/ctl/other/a.c": ""}, "has no place for controlplane/ctl/other/")
+
+    def test_subfolders_have_an_order(self):
+        self.expect_include("storage/index", "storage/base/b.h", "")
+        self.expect_include("storage/index", "storage/b.h", "the order within storage/")
+        self.expect_include("controlplane/admin", "controlplane/admin/routes/b.h", "the order within controlplane/admin/")
+        self.expect_include("dataplane/net/host", "dataplane/net/port.h", "the order within dataplane/net/")
+
+    def test_a_subfolder_has_the_rights_of_its_folder(self):
+        self.expect_include("dataplane/session", "dataplane/net/packet/b.h", "")
+        self.expect_include("dataplane/net/packet", "dataplane/core/b.h", "may not use dataplane/core/")
+        self.expect_include("storage/base", "dataplane/wire/b.h", "may not use dataplane/wire/")
+        self.expect_include("dataplane/client", "storage/base/b.h", "knows nothing of the server")
 
     def test_only_drivers_get_past_the_contract(self):
         self.expect_include("controlplane/health", "controlplane/cluster/contract.h", "")
@@ -62,7 +75,7 @@ class Includes(unittest.TestCase):
     def test_a_circle_may_not_leave_its_machine(self):
         shard = {"storage/shard.c": calling("a", "b")}
         self.expect({**shard, "storage/eviction.c": calling("b", "a")}, "")
-        self.expect({**shard, "storage/index.c": calling("b", "a")}, "in a circle")
+        self.expect({**shard, "storage/index/index.c": calling("b", "a")}, "in a circle")
 
     def test_a_shared_header_hides_no_circle(self):
         files = {"dataplane/net/port.h": "static inline " + calling("between", "b"), "dataplane/net/a.c": calling("a", "between")}

@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* GET /v1/keys: each page comes from the node that owns the partition it is about. */
+#include <event2/buffer.h>
+#include <event2/http.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+
+#include "controlplane/admin/routes/key_page.h"
+#include "controlplane/admin/routes/migration_routes_parts.h"
+#include "controlplane/admin/number_json.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/util/json_bytes.h"
+#include "dataplane/dataplane_copies.h"
+
+/* A partition that is changing its owner is asked for again after so long. */
+#define MOVING_WAIT_MS 100
+
+/* What a page tells beside its keys: where the next one begins, null = there is none. */
+static void add_next(json_t *page, const struct key_cursor *cursor, uint32_t partition_count)
+{
+	char text[KEY_CURSOR_TEXT_SIZE];
+
+	key_cursor_write(cursor, text);
+	json_object_set_new(page, "next",
+			    cursor->partition < partition_count ? json_string(text) : json_null());
+}
+
+static json_t *empty_page(const struct key_query *query)
+{
+	json_t *page = query->is_count ? json_pack("{si}", "count", 0) : json_pack("{s[]}", "keys");
+
+	json_object_set_new(page, "retry_after_ms", json_integer(MOVING_WAIT_MS));
+	return page;
+}
+
+/* The page, if this node serves the partition; else an empty one, after which the same is to be asked again.
+ * To own it is not enough: the map also names a restarted node, while the items are in a backup or in another node's file.
+ */
+static void answer(const struct migration_routes *routes, struct key_query *query,
+		   struct admin_reply *reply)
+{
+	const struct cluster_table *owners = routes_owners(routes);
+	uint32_t partition = query->cursor.partition;
+
+	query->has_values =
+		query->has_values && dataplane_has_stream_leases(routes->dataplane, partition,
+								 world_now_ms(routes->world));
+	if (cluster_table_owner(owners, partition) != routes_self(routes)->id ||
+	    cluster_service_of(routes->cluster, partition) != CLUSTER_SERVED)
+		reply->json = empty_page(query);
+	else
+		reply->json =
+			key_page_make(dataplane_partition(routes->dataplane, partition),
+				      routes->reader, cluster_table_epoch(owners, partition),
+				      item_clock_now_ms(cluster_clock(routes->cluster)), query);
+	if (reply->json)
+		add_next(reply->json, &query->cursor, owners->partition_count);
+}
+
+/* Takes packed keys out of the page; NULL if it has none. */
+static json_t *take_packed(json_t *page)
+{
+	json_t *packed = json_incref(json_object_get(page, "packed"));
+
+	json_object_del(page, "packed");
+	return packed;
+}
+
+/* ---- from the operator ---- */
+
+/* They follow the JSON as they are. */
+static void append_packed(struct admin_reply *reply)
+{
+	json_t *packed = take_packed(reply->json);
+	char *head;
+
+	if (!packed)
+		return;
+	head = json_dumps(reply->json, JSON_COMPACT);
+	json_decref(reply->json);
+	reply->json = NULL;
+	if (head && evbuffer_add(reply->text, head, strlen(head)) == 0 &&
+	    admin_reply_add_bytes(reply, json_string_value(packed), json_string_length(packed)))
+		reply->content_type = "application/octet-stream";
+	free(head);
+	json_decref(packed);
+}
+
+static bool read_parameter(const struct evkeyval *parameter, struct key_query *query)
+{
+	if (strcmp(parameter->key, "prefix") == 0) {
+		query->prefix = parameter->value;
+		query->prefix_size = strlen(parameter->value);
+		return true;
+	}
+	if (strcmp(parameter->key, "after") == 0)
+		return key_cursor_read(&query->cursor, parameter->value);
+	if (strcmp(parameter->key, "count") == 0)
+		query->is_count = true;
+	else if (strcmp(parameter->key, "packed") == 0)
+		query->is_packed = true;
+	else if (strcmp(parameter->key, "values") == 0)
+		query->has_values = query->is_packed = true;
+	else
+		return false;
+	return strcmp(parameter->value, "1") == 0;
+}
+
+/* The query borrows from 'parameters'. */
+static bool read_query(const struct admin_request *request, struct evkeyvalq *parameters,
+		       struct key_query *query)
+{
+	const struct evkeyval *parameter;
+	bool is_good;
+
+	TAILQ_INIT(parameters);
+	if (!request->query || !request->query[0])
+		return true;
+	/* libevent takes a zero for the end of a value */
+	is_good = !strstr(request->query, "%00") &&
+		  evhttp_parse_query_str(request->query, parameters) == 0;
+	TAILQ_FOREACH (parameter, parameters, next)
+		is_good = is_good && read_parameter(parameter, query);
+	return is_good;
+}
+
+static void relay_query(const struct migration_routes *routes, const struct node *owner,
+			const struct key_query *query, struct admin_reply *reply)
+{
+	char after[KEY_CURSOR_TEXT_SIZE];
+	json_t *body;
+
+	key_cursor_write(&query->cursor, after);
+	body = json_pack("{ss sb sb}", "after", after, "count", query->is_count, "packed",
+			 query->is_packed);
+	if (json_bytes_set(body, "prefix", query->prefix, query->prefix_size) == 0)
+		routes_relay(routes, owner, ADMIN_GET, PATH_KEYS, body, reply);
+	else
+		admin_reply_error(reply, 500, "out of memory");
+	json_decref(body);
+}
+
+static void find_page(const struct migration_routes *routes, struct key_query *query,
+		      struct admin_reply *reply)
+{
+	const struct cluster_table *owners = routes_owners(routes);
+	uint32_t partition = query->cursor.partition;
+	const struct member *owner;
+	uint64_t id;
+
+	if (owners->partition_count == 0) {
+		admin_reply_error(reply, 409, "this node is not in a cluster at present");
+		return;
+	}
+	if (partition >= owners->partition_count) {
+		admin_reply_error(reply, 400,
+				  "a list cannot begin at partition %u: this cluster has 0 to %u",
+				  partition, owners->partition_count - 1);
+		return;
+	}
+	id = cluster_table_owner(owners, partition);
+	owner = membership_find(routes_members(routes), id);
+	if (id == routes_self(routes)->id) {
+		answer(routes, query, reply);
+		if (query->is_packed)
+			json_object_set_new(
+				reply->json, "cluster_id",
+				hex_json(gossip_cluster_id(cluster_gossip(routes->cluster))));
+		append_packed(reply);
+		return;
+	}
+	if (member_is_present(owner) && routes->relay)
+		relay_query(routes, &owner->node, query, reply);
+	else
+		admin_reply_error(reply, 503,
+				  "the owner of partition %u is not alive, so its keys cannot be "
+				  "listed; godwitctl cluster check says what to do",
+				  partition);
+}
+
+static void handle_keys(void *context, const struct admin_request *request,
+			struct admin_reply *reply)
+{
+	struct key_query query = { .prefix = "" };
+	struct evkeyvalq parameters;
+
+	if (read_query(request, &parameters, &query))
+		find_page(context, &query, reply);
+	else
+		admin_reply_error(
+			reply, 400,
+			"expected parameters like ?prefix=user:&after=NEXT, where NEXT is "
+			"'next' of the page before, or &count=1");
+	evhttp_clear_headers(&parameters);
+}
+
+const struct admin_route key_routes[] = {
+	{ ADMIN_GET, PATH_KEYS, handle_keys },
+	{ ADMIN_GET, NULL, NULL },
+};
+
+/* ---- from another member ---- */
+
+/* The relay carries nothing but JSON. */
+static void encode_packed(struct admin_reply *reply)
+{
+	json_t *packed = take_packed(reply->json);
+
+	if (packed && json_bytes_set_base64(reply->json, "packed", json_string_value(packed),
+					    json_string_length(packed)) != 0) {
+		json_decref(reply->json);
+		reply->json = NULL;
+	}
+	json_decref(packed);
+}
+
+void routes_keys_here(void *context, const struct admin_request *request, struct admin_reply *reply)
+{
+	const struct migration_routes *routes = context;
+	const char *after = json_string_value(json_object_get(request->body, "after"));
+	struct key_query query = {
+		.is_count = json_is_true(json_object_get(request->body, "count")),
+		.is_packed = json_is_true(json_object_get(request->body, "packed")),
+	};
+	char *prefix = json_bytes_get(request->body, "prefix", &query.prefix_size);
+
+	query.prefix = prefix;
+	if (after && prefix && key_cursor_read(&query.cursor, after) &&
+	    query.cursor.partition < routes_owners(routes)->partition_count)
+		answer(routes, &query, reply);
+	else
+		admin_reply_error(reply, 400,
+				  "expected {\"after\": \"NEXT\", \"prefix\": \"...\"}");
+	encode_packed(reply);
+	free(prefix);
+}

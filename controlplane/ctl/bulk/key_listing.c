@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* GET /v1/keys, from one 'next' to the other. */
+#include "controlplane/ctl/bulk/key_listing.h"
+
+#include <event2/http.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "controlplane/ctl/admin_client.h"
+#include "controlplane/ctl/data_client.h"
+#include "controlplane/ctl/text/json_path.h"
+
+#define PATH_SIZE 1024u
+/* For a partition that nobody serves. A failover takes less. */
+#define WAIT_MS_MAX 30000u
+/* After so long another member is asked, because this one may be cut off. */
+#define TURN_MS 2000u
+
+static bool has_data_address(const json_t *nodes, const char *address)
+{
+	for (size_t i = 0; i < json_array_size(nodes); i++) {
+		if (strcmp(json_text_at(json_array_get(nodes, i), "data"), address) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Whether one of 'nodes' is in the client's map, or has sent it. The map of a node that waits for
+ * a majority may be empty.
+ */
+static bool share_a_node(const struct godwit *client, const json_t *nodes)
+{
+	char known[GODWIT_ADDRESS_SIZE_MAX];
+
+	for (uint32_t index = 0; godwit_address(client, index, known, sizeof(known)) == GODWIT_OK;
+	     index++) {
+		if (has_data_address(nodes, known))
+			return true;
+	}
+	return godwit_address(client, GODWIT_MAP_SENDER, known, sizeof(known)) == GODWIT_OK &&
+	       has_data_address(nodes, known);
+}
+
+enum ctl_exit key_listing_check_client(struct ctl *ctl, const struct godwit *client,
+				       const json_t *nodes)
+{
+	if (share_a_node(client, json_object_get(nodes, "nodes")))
+		return CTL_OK;
+	return command_fail(ctl, CTL_USAGE,
+			    "the data port %s and the admin address %s are not of the same "
+			    "cluster: give both --server and --admin",
+			    ctl->server, ctl->admin);
+}
+
+enum ctl_exit key_listing_check_addresses(struct ctl *ctl)
+{
+	struct godwit *client;
+	json_t *reply = NULL;
+	enum ctl_exit code;
+
+	if (ctl->admin_origin == CTL_BY_OPTION)
+		return CTL_OK;
+	ctl->check_addresses = NULL; /* The check here is stricter: both addresses must answer. */
+	code = data_client_open(ctl, false, &client);
+	if (code != CTL_OK)
+		return code;
+	code = admin_get(ctl, "/v1/nodes", &reply);
+	if (code == CTL_OK)
+		code = key_listing_check_client(ctl, client, reply);
+	json_decref(reply);
+	godwit_close(client);
+	return code;
+}
+
+enum ctl_exit key_listing_open(struct key_listing *listing, struct ctl *ctl, int argc, char **argv,
+			       enum key_listing_form form)
+{
+	*listing = (struct key_listing){ .ctl = ctl, .form = form };
+	if (argc > 2)
+		return command_usage(ctl, "unexpected argument '%s'", argv[2]);
+	if (argc == 2 && strlen(argv[1]) > GODWIT_KEY_SIZE_MAX)
+		return command_usage(ctl, "a key has at most %d bytes", GODWIT_KEY_SIZE_MAX);
+	listing->prefix = evhttp_uriencode(argc == 2 ? argv[1] : "", -1, 0);
+	if (!listing->prefix)
+		return command_fail(ctl, CTL_ERROR, "out of memory");
+	return ctl->server_origin > ctl->admin_origin ? key_listing_check_addresses(ctl) : CTL_OK;
+}
+
+enum ctl_exit key_listing_open_all(struct key_listing *listing, struct admin_retry *retry)
+{
+	*listing = (struct key_listing){
+		.ctl = retry->ctl, .retry = retry, .form = KEY_LISTING_PACKED, .prefix = strdup("")
+	};
+	return listing->prefix ? CTL_OK : command_fail(retry->ctl, CTL_ERROR, "out of memory");
+}
+
+void key_listing_close(struct key_listing *listing)
+{
+	json_decref(listing->page);
+	free(listing->prefix);
+}
+
+void key_listing_start_at(struct key_listing *listing, uint32_t partition)
+{
+	snprintf(listing->after, sizeof(listing->after), "%" PRIu32 ".0.0.0", partition);
+}
+
+static const char *path_of(const struct key_listing *listing, char path[PATH_SIZE])
+{
+	static const char *const forms[] = { [KEY_LISTING_KEYS] = "",
+					     [KEY_LISTING_COUNT] = "&count=1",
+					     [KEY_LISTING_PACKED] = "&packed=1" };
+
+	snprintf(path, PATH_SIZE, "/v1/keys?prefix=%s%s%s%s", listing->prefix, forms[listing->form],
+		 listing->after[0] ? "&after=" : "", listing->after);
+	return path;
+}
+
+static enum ctl_exit get_page(struct key_listing *listing)
+{
+	char path[PATH_SIZE];
+
+	if (listing->owners)
+		listing->page =
+			owner_pages_get(listing->owners, listing->partition, listing->after);
+	if (listing->page)
+		return CTL_OK;
+	if (listing->retry)
+		return admin_retry_get(listing->retry, path_of(listing, path), &listing->page);
+	if (listing->form == KEY_LISTING_PACKED) {
+		enum ctl_exit code =
+			admin_get_if_known(listing->ctl, path_of(listing, path), &listing->page);
+
+		if (code != CTL_OK || listing->page)
+			return code;
+		listing->form = KEY_LISTING_KEYS;
+	}
+	return admin_get(listing->ctl, path_of(listing, path), &listing->page);
+}
+
+static enum ctl_exit wait_if_asked(struct key_listing *listing)
+{
+	uint32_t wait_ms =
+		(uint32_t)MIN(json_integer_at(listing->page, "retry_after_ms"), WAIT_MS_MAX);
+	struct ctl *ctl = listing->ctl;
+
+	listing->waited_ms = wait_ms ? listing->waited_ms + wait_ms : 0;
+	if (listing->waited_ms > WAIT_MS_MAX)
+		return command_fail(ctl, CTL_ERROR,
+				    "no node has served partition %" PRIu32
+				    " for %u s: godwitctl cluster check says what to do",
+				    listing->partition, WAIT_MS_MAX / 1000);
+	if (wait_ms)
+		ctl->pause(ctl, wait_ms);
+	if (wait_ms && listing->retry && listing->waited_ms % TURN_MS < wait_ms)
+		admin_retry_turn(listing->retry);
+	return CTL_OK;
+}
+
+bool key_listing_next(struct key_listing *listing, enum ctl_exit *code)
+{
+	const char *next;
+
+	json_decref(listing->page);
+	listing->page = NULL;
+	if (*code != CTL_OK || listing->is_over)
+		return false;
+	listing->partition = (uint32_t)strtoul(listing->after, NULL, 10);
+	*code = get_page(listing);
+	if (*code != CTL_OK)
+		return false;
+	next = json_string_value(json_object_get(listing->page, "next"));
+	listing->is_over = !next;
+	snprintf(listing->after, sizeof(listing->after), "%s", next ? next : "");
+	*code = wait_if_asked(listing);
+	return *code == CTL_OK;
+}

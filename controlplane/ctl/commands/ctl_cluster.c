@@ -1,0 +1,700 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Commands that form, watch and change a cluster over the admin address of one of its nodes. */
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "controlplane/ctl/admin_client.h"
+#include "controlplane/ctl/setup/cluster_key.h"
+#include "controlplane/ctl/views/cluster_view.h"
+#include "controlplane/ctl/command.h"
+#include "controlplane/ctl/text/json_path.h"
+#include "controlplane/ctl/text/paragraph.h"
+#include "controlplane/ctl/views/request_view.h"
+#include "controlplane/util/deadline.h"
+#include "controlplane/util/secret_file.h"
+#include "controlplane/util/tls_context.h"
+
+#define POLL_MS 200
+#define JOIN_MS_MAX 30000
+#define NEWS_MS_MAX 3000 /* for news to reach other members */
+#define LEAVE_MISSED_MAX 3
+/* A node that leaves runs for longer than this after it has given its last copy away. */
+#define LEAVE_LINGER_MS 450
+
+static enum ctl_exit no_arguments(struct ctl *ctl, int argc, char **argv)
+{
+	return argc == 1 ? CTL_OK : command_usage(ctl, "unexpected argument '%s'", argv[1]);
+}
+
+/* ---- looking ---- */
+
+static enum ctl_exit run_status(struct ctl *ctl, int argc, char **argv)
+{
+	enum ctl_exit code = no_arguments(ctl, argc, argv);
+	json_t *cluster;
+
+	if (code == CTL_OK)
+		code = admin_get(ctl, "/v1/cluster", &cluster);
+	if (code != CTL_OK)
+		return code;
+	if (ctl->output == CTL_OUTPUT_JSON) {
+		code = command_print_json(ctl, cluster);
+	} else {
+		cluster_view_status(cluster, ctl->out);
+		cluster_view_problems(cluster, ctl->out);
+	}
+	json_decref(cluster);
+	return code;
+}
+
+/* Removes the findings of one kind from a list. */
+static void drop_problems(json_t *problems, const char *kind)
+{
+	for (size_t i = json_array_size(problems); i-- > 0;) {
+		if (strcmp(json_text_at(json_array_get(problems, i), "kind"), kind) == 0)
+			json_array_remove(problems, i);
+	}
+}
+
+/* Gets /v1/cluster, and again for a short time while it 'is_unsettled'. */
+static enum ctl_exit get_settled(struct ctl *ctl, bool (*is_unsettled)(const json_t *cluster),
+				 json_t **cluster)
+{
+	for (int waited_ms = 0;; waited_ms += POLL_MS) {
+		enum ctl_exit code = admin_get(ctl, "/v1/cluster", cluster);
+
+		if (code != CTL_OK || waited_ms >= NEWS_MS_MAX || !is_unsettled(*cluster))
+			return code;
+		json_decref(*cluster);
+		ctl->pause(ctl, POLL_MS);
+	}
+}
+
+/* The problems that are no notices, of one kind or (NULL) of all. */
+static size_t count_faults(const json_t *cluster, const char *kind)
+{
+	const json_t *problem;
+	size_t i, count = 0;
+
+	json_array_foreach(json_object_get(cluster, "problems"), i, problem)
+	{
+		count += !json_is_true(json_object_get(problem, "notice")) &&
+			 (!kind || strcmp(json_text_at(problem, "kind"), kind) == 0);
+	}
+	return count;
+}
+
+/* A member that has just joined may serve already: the news of that comes a moment later. */
+static bool awaits_only_members(const json_t *cluster)
+{
+	size_t fenced = count_faults(cluster, "member_fenced");
+
+	return fenced > 0 &&
+	       count_faults(cluster, NULL) == fenced + count_faults(cluster, "unserved");
+}
+
+static void advise(json_t *advice, const json_t *node, const char *kind, const char *text)
+{
+	json_array_append_new(advice, json_pack("{ss so*}", "kind", kind, "text",
+						json_sprintf("%s: %s", json_text_at(node, "name"), text)));
+}
+
+/* Only a client knows which CAs it trusts, so nodes cannot judge this. If no certificate is trusted,
+ * this program just lacks the CA, as it may when it speaks plain HTTP.
+ */
+static void check_authorities(const struct ctl *ctl, const json_t *nodes, json_t *problems)
+{
+	const struct tls_files files = { .authorities = { ctl->ca_file, "--ca-file" } };
+	json_t *found = json_array(), *node;
+	SSL_CTX *context = NULL;
+	bool trusts_any = false;
+	char error[512];
+	size_t i;
+
+	json_array_foreach(nodes, i, node)
+	{
+		const char *chain = json_string_value(json_object_get(node, "certificate_chain"));
+
+		if (!chain)
+			continue;
+		if (!context && tls_context_create(&context, &files, SECRET_FILE_START_MS, error,
+						   sizeof(error)) != 0)
+			break;
+		if (tls_context_trusts(context, chain))
+			trusts_any = true;
+		else
+			advise(found, node, "certificate_untrusted",
+			       "its certificate comes from another CA, so clients refuse it: "
+			       "give it one of the cluster's CA, or add its CA to --ca-file "
+			       "and to all clients");
+	}
+	for (i = 0; i < json_array_size(found); i++)
+		json_object_set_new(json_array_get(found, i), "notice", json_true());
+	if (trusts_any)
+		json_array_extend(problems, found);
+	json_decref(found);
+	SSL_CTX_free(context);
+}
+
+/* Adds what the nodes say of their secrets to the problems and the advice. The data port is always open, so ports are named only in detail. */
+static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detailed, bool is_strict)
+{
+	json_t *advice = json_object_get(cluster, "advice");
+	/* A strict check does not pass what it could not look at. */
+	json_t *doubts = is_strict ? json_object_get(cluster, "problems") : is_detailed ? advice : NULL;
+	json_t *own = NULL, *all = NULL, *node, *finding;
+	size_t i, k;
+	bool has_bad_file = false, needs_all;
+
+	if (!json_is_true_at(cluster, "reports_security"))
+		return;
+	if (!is_detailed)
+		admin_get_quietly(ctl, "/v1/security/local", &own);
+	json_array_foreach(json_value_at(own, "findings"), k, finding)
+	{
+		has_bad_file |= strcmp(json_text_at(finding, "kind"), "secret_file_unusable") == 0;
+	}
+	needs_all = !own || has_bad_file || json_is_true_at(own, "has_tls") ||
+		    json_is_true_at(own, "has_users");
+	if (needs_all)
+		admin_get_quietly(ctl, "/v1/security", &all);
+	if (doubts && needs_all && !all)
+		json_array_append_new(
+			doubts, json_pack("{ss ss}", "kind", "ports_unknown", "text",
+					  "the nodes' ports and certificates are not known: "
+					  "try again with a longer --timeout"));
+	json_array_foreach(json_value_at(all, "nodes"), i, node)
+	{
+		if (doubts && json_is_string(json_object_get(node, "error")))
+			advise(doubts, node, "ports_unknown",
+			       "its ports and certificates are not known: it does not answer, or "
+			       "runs an older release");
+		json_array_foreach(json_value_at(node, "findings"), k, finding)
+		{
+			const char *kind = json_text_at(finding, "kind");
+
+			if (json_is_true_at(finding, "is_problem"))
+				advise(json_object_get(cluster, "problems"), node, kind,
+				       json_text_at(finding, "text"));
+			else if (is_detailed || strncmp(kind, "port_", strlen("port_")) != 0)
+				advise(advice, node, kind, json_text_at(finding, "text"));
+		}
+	}
+	check_authorities(ctl, json_value_at(all, "nodes"), json_object_get(cluster, "problems"));
+	json_decref(own);
+	json_decref(all);
+}
+
+static void advise_on_tags(struct ctl *ctl, json_t *cluster)
+{
+	json_t *all = NULL, *node, *tag;
+	size_t i, k;
+
+	if (json_is_true_at(cluster, "cluster.slots"))
+		admin_get_quietly(ctl, "/v1/tags", &all);
+	json_array_foreach(json_value_at(all, "nodes"), i, node)
+	{
+		json_array_foreach(json_value_at(node, "tags"), k, tag)
+		{
+			char *text = request_view_tag_advice(tag);
+
+			if (text)
+				advise(json_object_get(cluster, "advice"), node,
+				       json_text_at(tag, "kind"), text);
+			free(text);
+		}
+	}
+	json_decref(all);
+}
+
+static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
+{
+	bool is_loss_accepted = command_take_word(&argc, argv, "--accept-data-loss");
+	bool is_mix_accepted = command_take_word(&argc, argv, "--accept-mixed-settings");
+	bool is_strict = command_take_word(&argc, argv, "--strict");
+	enum ctl_exit code = no_arguments(ctl, argc, argv);
+	/* Scripts compare the whole output with "all is well". */
+	bool is_detailed = ctl->is_wide || paragraph_terminal_width(ctl->out) != 0;
+	json_t *cluster, *problems;
+	size_t count;
+
+	if (code == CTL_OK)
+		code = get_settled(ctl, awaits_only_members, &cluster);
+	if (code != CTL_OK)
+		return code;
+	advise_on_security(ctl, cluster, is_detailed, is_strict);
+	advise_on_tags(ctl, cluster);
+	if (!is_detailed && !is_strict)
+		drop_problems(json_object_get(cluster, "advice"), "flapping");
+	if (is_loss_accepted)
+		drop_problems(json_object_get(cluster, "problems"), "items_lost");
+	if (is_mix_accepted) {
+		drop_problems(json_object_get(cluster, "problems"), "settings_differ");
+		drop_problems(json_object_get(cluster, "problems"), "users_differ");
+		drop_problems(json_object_get(cluster, "problems"), "certificate_untrusted");
+	}
+	problems = json_object_get(cluster, "problems");
+	count = json_array_size(problems);
+	if (ctl->output == CTL_OUTPUT_JSON) {
+		json_array_extend(problems, json_object_get(cluster, "advice"));
+		code = command_print_json(ctl, problems);
+	} else {
+		cluster_view_problems(cluster, ctl->out);
+		cluster_view_advice(cluster, ctl->out);
+		if (is_detailed) {
+			cluster_view_margin(cluster, ctl->out);
+			cluster_view_room(cluster, ctl->out);
+		}
+		fputs(count == 0 ? "all is well\n" : "", ctl->out);
+	}
+	if (code == CTL_OK && (is_strict ? count : count_faults(cluster, NULL)) > 0)
+		code = CTL_NO;
+	json_decref(cluster);
+	return code;
+}
+
+/* What gossip says of a node's load can be a minute old, or more. */
+static void refresh_load(struct ctl *ctl, const json_t *nodes)
+{
+	json_t *load = NULL, *node, *known;
+	size_t i, k;
+
+	admin_get_quietly(ctl, "/v1/load", &load);
+	json_array_foreach(json_value_at(nodes, "nodes"), i, node)
+	{
+		json_array_foreach(json_value_at(load, "nodes"), k, known)
+		{
+			if (json_equal(json_value_at(node, "name"), json_value_at(known, "name")))
+				json_object_update_existing(node, known);
+		}
+	}
+	json_decref(load);
+}
+
+static enum ctl_exit run_nodes(struct ctl *ctl, int argc, char **argv)
+{
+	enum ctl_exit code = no_arguments(ctl, argc, argv);
+	json_t *nodes;
+
+	if (code == CTL_OK)
+		code = admin_get(ctl, "/v1/nodes", &nodes);
+	if (code != CTL_OK)
+		return code;
+	refresh_load(ctl, nodes);
+	if (ctl->output == CTL_OUTPUT_JSON)
+		code = command_print_json(ctl, nodes);
+	else if ((ctl->is_wide ? cluster_view_nodes_wide : cluster_view_nodes)(nodes, ctl->out))
+		code = command_fail(ctl, CTL_ERROR, "out of memory");
+	json_decref(nodes);
+	return code;
+}
+
+/* Takes the partitions of others out of the list. How many stay. */
+static size_t keep_partitions_of(json_t *partitions, const char *owner)
+{
+	json_t *list = json_object_get(partitions, "partitions");
+
+	for (size_t i = json_array_size(list); i-- > 0;) {
+		if (strcmp(json_text_at(json_array_get(list, i), "owner"), owner) != 0)
+			json_array_remove(list, i);
+	}
+	return json_array_size(list);
+}
+
+/* A node that owns nothing is in the list of nodes; a name that was mistyped is not. */
+static enum ctl_exit check_node(struct ctl *ctl, const char *name)
+{
+	enum ctl_exit code;
+	json_t *nodes, *node;
+	bool is_there = false;
+	size_t i;
+
+	code = admin_get(ctl, "/v1/nodes", &nodes);
+	if (code != CTL_OK)
+		return code;
+	json_array_foreach(json_value_at(nodes, "nodes"), i, node)
+	{
+		is_there |= strcmp(json_text_at(node, "name"), name) == 0;
+	}
+	json_decref(nodes);
+	return is_there ? CTL_OK
+			: command_fail(ctl, CTL_NO, "no node '%s': godwitctl nodes lists them",
+				       name);
+}
+
+/* Gives each partition the fields of its load; they are null if the node cannot tell. Both lists have all partitions, in order. */
+static void add_load(struct ctl *ctl, json_t *partitions)
+{
+	static const char *const fields[] = { "operations_per_s", "bytes_per_s", "load" };
+	json_t *load = NULL, *partition;
+	size_t i;
+
+	admin_get_quietly(ctl, "/v1/load", &load);
+	json_array_foreach(json_value_at(partitions, "partitions"), i, partition)
+	{
+		const json_t *known = json_array_get(json_value_at(load, "partitions"), i);
+
+		for (size_t k = 0; k < sizeof(fields) / sizeof(fields[0]); k++) {
+			json_t *value = json_object_get(known, fields[k]);
+
+			json_object_set(partition, fields[k], value ? value : json_null());
+		}
+	}
+	json_decref(load);
+}
+
+static enum ctl_exit run_partitions(struct ctl *ctl, int argc, char **argv)
+{
+	const char *owner = argc == 3 && strcmp(argv[1], "--of") == 0 ? argv[2] : NULL;
+	enum ctl_exit code;
+	json_t *partitions;
+
+	if (argc != 1 && !owner)
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
+	code = admin_get(ctl, "/v1/partitions", &partitions);
+	if (code != CTL_OK)
+		return code;
+	add_load(ctl, partitions);
+	if (owner && keep_partitions_of(partitions, owner) == 0)
+		code = check_node(ctl, owner);
+	if (code == CTL_OK && ctl->output == CTL_OUTPUT_JSON)
+		code = command_print_json(ctl, partitions);
+	else if (code == CTL_OK && cluster_view_partitions(partitions, ctl->out) != 0)
+		code = command_fail(ctl, CTL_ERROR, "out of memory");
+	json_decref(partitions);
+	return code;
+}
+
+/* ---- forming ---- */
+
+static enum ctl_exit run_key(struct ctl *ctl, int argc, char **argv)
+{
+	enum ctl_exit code = no_arguments(ctl, argc, argv);
+	char key[CLUSTER_KEY_TEXT_SIZE];
+
+	if (code != CTL_OK)
+		return code;
+	if (cluster_key_make(key) != 0)
+		return command_fail(ctl, CTL_ERROR, "cannot get random numbers from the kernel");
+	fprintf(ctl->out, "%s\n", key);
+	return CTL_OK;
+}
+
+static enum ctl_exit run_create(struct ctl *ctl, int argc, char **argv)
+{
+	enum ctl_exit code = no_arguments(ctl, argc, argv);
+
+	if (code == CTL_OK)
+		code = admin_order(ctl, "/v1/cluster/create", json_object());
+	if (code == CTL_OK)
+		fputs("created: this node is the first member\n", ctl->out);
+	return code;
+}
+
+/* One look at how joining goes, which has begun; false: go on waiting. A node does not answer while it starts anew with the
+ * cluster's number of partitions.
+ */
+static bool look_at_join(struct ctl *ctl, bool is_last, enum ctl_exit *code)
+{
+	json_t *cluster;
+	const char *phase;
+	bool is_over = true;
+
+	*code = (is_last ? admin_get : admin_get_quietly)(ctl, "/v1/cluster", &cluster);
+	if (*code != CTL_OK && !is_last)
+		return false;
+	if (*code == CTL_UNREACHABLE)
+		*code = CTL_UNKNOWN;
+	if (*code != CTL_OK)
+		return true;
+	phase = json_text_at(cluster, "cluster.phase");
+	if (strcmp(phase, "waiting") == 0)
+		*code = command_fail(ctl, CTL_ERROR, "not joined: %s",
+				     json_text_at(cluster, "cluster.join_reason"));
+	else if (strcmp(phase, "joining") == 0)
+		is_over = false;
+	else
+		fprintf(ctl->out, "joined: %u nodes alive\n",
+			(unsigned)json_integer_at(cluster, "cluster.alive"));
+	json_decref(cluster);
+	return is_over;
+}
+
+static enum ctl_exit wait_for_join(struct ctl *ctl)
+{
+	time_t end_s = time(NULL) + JOIN_MS_MAX / 1000; /* each look may take a whole timeout */
+	enum ctl_exit code;
+
+	for (int waited_ms = 0; waited_ms < JOIN_MS_MAX; waited_ms += POLL_MS) {
+		if (look_at_join(ctl, waited_ms + POLL_MS >= JOIN_MS_MAX || time(NULL) > end_s,
+				 &code))
+			return code;
+		ctl->pause(ctl, POLL_MS);
+	}
+	return command_fail(ctl, CTL_UNKNOWN,
+			    "no member answered within %d s; the node keeps trying: run godwitctl "
+			    "cluster status to see how it goes",
+			    JOIN_MS_MAX / 1000);
+}
+
+static enum ctl_exit run_join(struct ctl *ctl, int argc, char **argv)
+{
+	json_t *seeds = json_array();
+	enum ctl_exit code;
+
+	if (argc < 2) {
+		json_decref(seeds);
+		return command_usage(ctl, "expected the bus address of a member");
+	}
+	for (int i = 1; i < argc; i++)
+		json_array_append_new(seeds, json_string(argv[i]));
+	code = admin_order(ctl, "/v1/cluster/join", json_pack("{so}", "seeds", seeds));
+	return code == CTL_OK ? wait_for_join(ctl) : code;
+}
+
+/* ---- leaving ---- */
+
+/* One look at a node that leaves; CTL_UNKNOWN: go on waiting, CTL_UNREACHABLE: it does not answer.
+ * The node cannot have left before '*earliest'.
+ */
+static enum ctl_exit look_at_leave(struct ctl *ctl, struct timespec *earliest)
+{
+	const struct timespec lingered = deadline_after_ms(LEAVE_LINGER_MS);
+	json_t *cluster;
+	enum ctl_exit code = admin_get_quietly(ctl, "/v1/cluster", &cluster);
+	bool is_leaving, is_needed;
+
+	if (code == CTL_UNREACHABLE)
+		return code;
+	if (code != CTL_OK)
+		return command_fail(ctl, code,
+				    "cannot see how far the node is: run godwitctl cluster status");
+	is_leaving = strncmp(json_text_at(cluster, "cluster.phase"), "le", 2) == 0;
+	is_needed = json_integer_at(cluster, "node.partitions") > 0 ||
+		    json_is_true(json_value_at(cluster, "node.handing_over"));
+	*earliest = is_needed ? lingered : deadline_after_ms(0);
+	if (command_begin_progress(ctl) && is_leaving)
+		fprintf(ctl->out, "%u partitions left",
+			(unsigned)json_integer_at(cluster, "node.partitions"));
+	fflush(ctl->out);
+	json_decref(cluster);
+	return is_leaving ? CTL_UNKNOWN
+			  : command_fail(ctl, CTL_NO, "the node stays: leaving was cancelled");
+}
+
+/* A busy node may miss one look; one that misses some in a row has ended. */
+static enum ctl_exit wait_for_leave(struct ctl *ctl)
+{
+	struct timespec earliest = deadline_after_ms(0);
+	bool is_early = false;
+
+	for (int missed = 0; missed < LEAVE_MISSED_MAX;) {
+		enum ctl_exit code = look_at_leave(ctl, &earliest);
+
+		if (code != CTL_UNKNOWN && code != CTL_UNREACHABLE)
+			return code;
+		missed = code == CTL_UNREACHABLE ? missed + 1 : 0;
+		if (missed == 1)
+			is_early = deadline_ms_left(&earliest) > 0;
+		ctl->pause(ctl, POLL_MS);
+	}
+	command_begin_progress(ctl);
+	if (is_early)
+		return command_fail(ctl, CTL_UNKNOWN,
+				    "the node has ended while it still had partitions: start it "
+				    "again, and repeat the command");
+	fputs("left: the node has given everything away and ended\n", ctl->out);
+	return CTL_OK;
+}
+
+static enum ctl_exit run_leave(struct ctl *ctl, int argc, char **argv)
+{
+	bool is_cancel = argc == 2 && strcmp(argv[1], "--cancel") == 0;
+	bool is_waiting = !(argc == 2 && strcmp(argv[1], "--no-wait") == 0);
+	enum ctl_exit code;
+
+	if (argc > 1 && is_waiting && !is_cancel)
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
+	code = admin_order(ctl, "/v1/cluster/leave", json_pack("{sb}", "cancel", is_cancel));
+	return code == CTL_OK && is_waiting && !is_cancel ? wait_for_leave(ctl) : code;
+}
+
+static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
+{
+	bool is_off = command_take_word(&argc, argv, "--is-off");
+	enum ctl_exit code;
+
+	if (argc != 2)
+		return command_usage(ctl, "expected the name of a dead node");
+	code = admin_order(ctl, "/v1/cluster/remove",
+			   is_off ? json_pack("{ss sb}", "node", argv[1], "is_off", true)
+				  : json_pack("{ss}", "node", argv[1]));
+	if (code == CTL_OK && is_off)
+		command_fail(ctl, code, "the cluster at %s gives up %s", ctl->admin, argv[1]);
+	if (code == CTL_OK)
+		fprintf(ctl->out, "removed: %s\n", argv[1]);
+	return code;
+}
+
+static enum ctl_exit run_copies(struct ctl *ctl, int argc, char **argv)
+{
+	if (argc != 2 || strlen(argv[1]) != 1 || !strchr("123", argv[1][0]))
+		return command_usage(ctl, "expected 1, 2 or 3");
+	return admin_order(ctl, "/v1/cluster/copies",
+			   json_pack("{si}", "copies", argv[1][0] - '0'));
+}
+
+static enum ctl_exit run_accept_loss(struct ctl *ctl, int argc, char **argv)
+{
+	enum ctl_exit code = no_arguments(ctl, argc, argv);
+
+	return code == CTL_OK ? admin_order(ctl, "/v1/cluster/accept-loss", json_object()) : code;
+}
+
+static enum ctl_exit run_reload_keys(struct ctl *ctl, int argc, char **argv)
+{
+	enum ctl_exit code = no_arguments(ctl, argc, argv);
+
+	return code == CTL_OK ? admin_order(ctl, "/v1/cluster/reload-keys", json_object()) : code;
+}
+
+/* ---- claims ---- */
+
+/* "7" as {"partition": 7}, "--of NAME" as {"of": NAME}; NULL when it is neither. */
+static json_t *claim_request(int argc, char **argv)
+{
+	json_int_t partition;
+
+	if (argc == 2 && strcmp(argv[0], "--of") == 0)
+		return json_pack("{ss sb}", "of", argv[1], "accept_data_loss", true);
+	if (argc != 1 || !command_read_partition(argv[0], &partition))
+		return NULL;
+	return json_pack("{sI sb}", "partition", partition, "accept_data_loss", true);
+}
+
+static bool has_pending_claims(const json_t *reply)
+{
+	return json_integer_value(json_object_get(reply, "claims_pending")) > 0;
+}
+
+/* The next command of a script may use the partitions. */
+static void wait_for_claims(struct ctl *ctl)
+{
+	json_t *cluster;
+
+	if (get_settled(ctl, has_pending_claims, &cluster) != CTL_OK)
+		return;
+	if (has_pending_claims(cluster))
+		fputs("godwitctl: the node serves what it claimed once a majority of the voters "
+		      "knows of it: run godwitctl cluster check\n",
+		      ctl->err);
+	json_decref(cluster);
+}
+
+static enum ctl_exit run_claim(struct ctl *ctl, int argc, char **argv)
+{
+	bool is_accepted = command_take_word(&argc, argv, "--accept-data-loss");
+	json_t *request = claim_request(argc - 1, argv + 1);
+	json_t *reply = NULL;
+	enum ctl_exit code;
+
+	if (!request)
+		return command_usage(ctl,
+				     "expected a partition's number, or --of and a node's name");
+	if (!is_accepted) {
+		json_decref(request);
+		return command_usage(ctl, "this gives up the data of the dead owner: add "
+					  "--accept-data-loss if you accept that");
+	}
+	code = admin_post(ctl, "/v1/partitions/claim", request, &reply);
+	json_decref(request);
+	if (code != CTL_OK)
+		return code;
+	command_fail(ctl, code, "the cluster at %s gives up the dead owner's data", ctl->admin);
+	if (has_pending_claims(reply))
+		wait_for_claims(ctl);
+	if (ctl->output == CTL_OUTPUT_JSON)
+		code = command_print_json(ctl, reply);
+	else
+		fprintf(ctl->out, "claimed: %u\n", (unsigned)json_integer_at(reply, "claimed"));
+	json_decref(reply);
+	return code;
+}
+
+const struct command commands_cluster[] = {
+	{ "cluster key", "", "print a new key for cluster.key_file", NULL, run_key, COMMAND_LOOKS },
+	{ "cluster create", "", "make this node the first member of a new cluster",
+	  "For a node that has cluster.listen and is in no cluster. If it has cluster.join, all "
+	  "of those nodes must answer that they are in none either. cluster.bootstrap and "
+	  "cluster.expect do the same at the start.\n",
+	  run_create, COMMAND_CHANGES_NODE },
+	{ "cluster join", "ADDRESS:PORT...", "let this node join the cluster of a member",
+	  "Give the cluster.listen address of one or more members; one that answers is enough. The "
+	  "command waits for 30 s.\n"
+	  "cluster.join does the same at every start.\n",
+	  run_join, COMMAND_CHANGES_NODE },
+	{ "cluster leave", "[--no-wait | --cancel]",
+	  "let this node hand over its partitions and end",
+	  "The command waits until the node has ended, unless --no-wait is given. --cancel lets "
+	  "the node stay.\n",
+	  run_leave, COMMAND_CHANGES_NODE },
+	{ "cluster remove", "NODE [--is-off]", "forget a dead node",
+	  "The node must be dead and own no partitions. If it was only cut off, it ends when it "
+	  "reaches the cluster again;\n"
+	  "after a restart it can join again.\n"
+	  "--is-off confirms that its process does not run and will never run again. Then the node "
+	  "may own partitions, whose\n"
+	  "data is lost, and no majority is needed. Check its machine first: if the process still "
+	  "runs, there are two\n"
+	  "clusters, and everything written to one of them is lost.\n",
+	  run_remove, COMMAND_CHANGES },
+	{ "cluster status", "", "show the cluster as this node sees it, and what is wrong", NULL,
+	  run_status, COMMAND_LOOKS },
+	{ "cluster check", "[--strict] [--accept-data-loss] [--accept-mixed-settings]",
+	  "say what is wrong and what to do; exit code 1 if there is anything",
+	  "A loss of items is reported until you run godwitctl cluster accept-loss.\n"
+	  "Partitions that have lost items give exit code 1 only with --strict.\n"
+	  "So do some other problems, such as too little room to stop a node.\n"
+	  "--accept-data-loss leaves losses out of this one check: for caches.\n"
+	  "--accept-mixed-settings leaves out settings and users that differ,\n"
+	  "and certificates of another CA: for a rolling restart.\n"
+	  "On a terminal or with --wide, it also says how many failures the cluster survives,\n"
+	  "which node fills first, whether there is room to lose one, and which ports are open.\n"
+	  "Open ports and certificates that expire soon are advice, which leaves the exit code as "
+	  "it is.\n",
+	  run_check, COMMAND_LOOKS },
+	{ "cluster accept-loss", "", "end the reports of items that were lost so far",
+	  "Holds for the whole cluster. A later loss is reported again.\n", run_accept_loss,
+	  COMMAND_CHANGES },
+	{ "cluster copies", "1|2|3", "set how many nodes keep each partition",
+	  "Holds for the whole cluster, in place of cluster.copies, as long as any member runs.\n"
+	  "godwitctl cluster check tells when all copies are made.\n",
+	  run_copies, COMMAND_CHANGES },
+	{ "cluster reload-keys", "", "let this node read its key file again", NULL, run_reload_keys,
+	  COMMAND_CHANGES_NODE },
+	{ "nodes", "", "list the nodes of the cluster",
+	  "The first is the node that was asked. OWNS counts its partitions; IN and OUT those that "
+	  "it takes and sends, new replicas included.\n"
+	  "ITEMS and BYTES include replicas. Small changes, and those of a node that evicts, can "
+	  "take a minute or more to show: godwitctl top asks each node.\n"
+	  "--wide adds workers, weight and the address of the bus. The JSON also tells whether a "
+	  "node is flapping or has a broken link.\n",
+	  run_nodes, COMMAND_LOOKS },
+	{ "partitions", "[--of NODE]", "list the partitions, their owners and their load",
+	  "owned: the owner serves it. migrating: the owner serves it while it moves to another "
+	  "node. fenced: the owner runs,\n"
+	  "but does not serve it at present. lost: its owner is dead or cut off.\n"
+	  "IN-STEP names the replicas that have every acknowledged write.\n"
+	  "OPS/S and BYTES/S are the load in one recent second, or - if it is not known.\n",
+	  run_partitions, COMMAND_LOOKS },
+	{ "partition claim", "PARTITION | --of NODE --accept-data-loss",
+	  "take partitions of a dead node, and give up their data",
+	  "For partitions whose owner is dead and will not come back. This node takes them over, "
+	  "and their data is lost.\n"
+	  "If the dead owner was sending a partition to another node, that node gets it, with the "
+	  "data that has arrived.\n",
+	  run_claim, COMMAND_CHANGES },
+	{ 0 },
+};

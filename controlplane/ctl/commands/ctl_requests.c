@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Commands that look at requests: how long they take, slow ones, keys that are asked for most, and who asks. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "controlplane/ctl/admin_client.h"
+#include "controlplane/ctl/command.h"
+#include "controlplane/ctl/text/duration.h"
+#include "controlplane/ctl/views/request_view.h"
+
+#define HOT_COUNT_DEFAULT 20u
+
+/* Prints 'reply', which is taken. */
+static enum ctl_exit print(struct ctl *ctl, json_t *reply,
+			   int (*view)(const json_t *reply, FILE *out))
+{
+	enum ctl_exit code = CTL_OK;
+
+	if (ctl->output == CTL_OUTPUT_JSON)
+		code = command_print_json(ctl, reply);
+	else if (view(reply, ctl->out) != 0)
+		code = command_fail(ctl, CTL_ERROR, "out of memory");
+	json_decref(reply);
+	return code;
+}
+
+/* What the node says at 'path'. */
+static enum ctl_exit show(struct ctl *ctl, const char *path,
+			  int (*view)(const json_t *reply, FILE *out))
+{
+	json_t *reply = NULL;
+	enum ctl_exit code = admin_get(ctl, path, &reply);
+
+	return code == CTL_OK ? print(ctl, reply, view) : code;
+}
+
+/* ---- latency ---- */
+
+static int view_recent(const json_t *latency, FILE *out)
+{
+	return request_view_times(latency, false, out);
+}
+
+static int view_total(const json_t *latency, FILE *out)
+{
+	return request_view_times(latency, true, out);
+}
+
+static enum ctl_exit run_latency(struct ctl *ctl, int argc, char **argv)
+{
+	bool is_total = command_take_word(&argc, argv, "--total");
+
+	if (argc > 1)
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
+	return show(ctl, "/v1/latency", is_total ? view_total : view_recent);
+}
+
+/* ---- slow ---- */
+
+/* Microseconds; godwitctl's other times are no shorter than a millisecond. */
+static bool read_limit(const char *text, json_int_t *us)
+{
+	char *end;
+	uint32_t ms;
+
+	errno = 0;
+	*us = strtoll(text, &end, 10);
+	if (errno == 0 && text[0] >= '0' && text[0] <= '9' && strcmp(end, "us") == 0)
+		return *us <= UINT32_MAX;
+	if (duration_parse(text, &ms) != 0 || ms > UINT32_MAX / 1000)
+		return false;
+	*us = (json_int_t)ms * 1000;
+	return true;
+}
+
+static enum ctl_exit run_slow(struct ctl *ctl, int argc, char **argv)
+{
+	const char *limit = command_take_option(&argc, argv, "--limit");
+	bool clears = command_take_word(&argc, argv, "--clear");
+	json_t *order, *slow = NULL;
+	json_int_t limit_us = 0;
+	enum ctl_exit code;
+
+	if (argc > 1)
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
+	if (limit && !read_limit(limit, &limit_us))
+		return command_usage(
+			ctl, "--limit: expected a time like 500us, 10ms or 1s, not '%s'", limit);
+	if (!limit && !clears)
+		return show(ctl, "/v1/slow", request_view_slow);
+	order = json_pack("{sb}", "clear", clears);
+	if (limit)
+		json_object_set_new(order, "limit_us", json_integer(limit_us));
+	code = admin_post(ctl, "/v1/slow", order, &slow);
+	json_decref(order);
+	return code == CTL_OK ? print(ctl, slow, request_view_slow) : code;
+}
+
+/* ---- hot ---- */
+
+static int view_some(const json_t *hot, FILE *out)
+{
+	return request_view_hot(hot, HOT_COUNT_DEFAULT, out);
+}
+
+static int view_all(const json_t *hot, FILE *out)
+{
+	return request_view_hot(hot, SIZE_MAX, out);
+}
+
+static enum ctl_exit run_hot(struct ctl *ctl, int argc, char **argv)
+{
+	bool all = command_take_word(&argc, argv, "--all");
+
+	if (argc > 1)
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
+	return show(ctl, "/v1/hot", all ? view_all : view_some);
+}
+
+/* ---- clients ---- */
+
+static int view_busiest(const json_t *clients, FILE *out)
+{
+	return request_view_clients(clients, "by_requests", out);
+}
+
+static int view_largest(const json_t *clients, FILE *out)
+{
+	return request_view_clients(clients, "by_memory", out);
+}
+
+static enum ctl_exit run_clients(struct ctl *ctl, int argc, char **argv)
+{
+	bool by_memory = command_take_word(&argc, argv, "--memory");
+
+	if (argc > 1)
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
+	return show(ctl, "/v1/clients", by_memory ? view_largest : view_busiest);
+}
+
+const struct command commands_requests[] = {
+	{ "latency", "[--total]", "show how long the requests of a node take, by operation",
+	  "From the arrival of a request at the node to its reply, in the last seconds; --total: "
+	  "since the node started.\n"
+	  "P99 is the time that 99 of 100 requests did not exceed. What the network and the client "
+	  "need comes on top.\n",
+	  run_latency, COMMAND_LOOKS },
+	{ "slow", "[--limit TIME] [--clear]", "show the last slow requests of the cluster",
+	  "--limit sets the time from which on a request is slow, on all nodes until they are "
+	  "restarted: 10ms, 500us, ...;\n"
+	  "0 ends the notes. --clear forgets the requests that were noted. A row stands for as "
+	  "many "
+	  "requests as COUNT says,\n"
+	  "which waited together, and shows one of them.\n"
+	  "CAUSE is move: its partition moved; or busy: the worker was busy or had no CPU.\n"
+	  "-o json also has the client's port, and the time in milliseconds.\n",
+	  run_slow, COMMAND_LOOKS },
+	{ "hot", "[--all]", "show the keys of the cluster that are asked for most",
+	  "Estimated from samples of the last 15 seconds at most; a busy node uses only the last 1 "
+	  "to 5.\n"
+	  "The first 20 keys, or with --all up to 100 that have at least 0.2 % of their node's "
+	  "requests.\n",
+	  run_hot, COMMAND_LOOKS },
+	{ "clients", "[--memory]", "show the TCP clients with the most requests or memory",
+	  "The 20 clients of memcached's and Redis' ports that sent most in the last second;\n"
+	  "--memory: those for which a node holds the most commands, replies and values.\n"
+	  "A row adds up the connections of one host and user to one node and protocol.\n"
+	  "ADDRESS has the port of the connection that weighs most.\n",
+	  run_clients, COMMAND_LOOKS },
+	{ 0 },
+};

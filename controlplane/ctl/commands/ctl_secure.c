@@ -1,0 +1,282 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Commands for certificates and users. They change files, which running nodes read again by themselves. */
+#include <arpa/inet.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "controlplane/config/users_file.h"
+#include "controlplane/ctl/setup/secure_files.h"
+#include "controlplane/util/printable.h"
+#include "dataplane/access/access_users.h"
+
+#define HOST_SIZE_MAX 253u
+#define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+
+static bool is_made_of(const char *text, const char *bytes, size_t size_max)
+{
+	return text[0] && text[0] != '-' && strlen(text) <= size_max && !text[strspn(text, bytes)];
+}
+
+static bool is_host(const char *text)
+{
+	struct in6_addr address;
+
+	return inet_pton(AF_INET6, text, &address) == 1 ||
+	       is_made_of(text + (strncmp(text, "*.", 2) == 0 ? 2 : 0), LETTERS_AND_DIGITS "-_.",
+			  HOST_SIZE_MAX);
+}
+
+static enum ctl_exit check_name(struct ctl *ctl, const char *name)
+{
+	if (is_made_of(name, LETTERS_AND_DIGITS "-_.@", USER_NAME_SIZE_MAX))
+		return CTL_OK;
+	return command_usage(ctl, "'%s': expected a name of at most %u letters, digits and - _ . @",
+			     name, USER_NAME_SIZE_MAX);
+}
+
+static enum ctl_exit check_folder_and_hosts(struct ctl *ctl, int argc, char **argv)
+{
+	if (argc < 3 || argv[1][0] == '-')
+		return command_usage(ctl,
+				     "expected a folder, and the names or addresses of the nodes");
+	for (int i = 2; i < argc; i++) {
+		if (!is_host(argv[i]))
+			return command_usage(
+				ctl, "'%s': expected a host's name or address, without a port",
+				argv[i]);
+	}
+	return CTL_OK;
+}
+
+/* The cluster waits for as many nodes as there are hosts, so each host must be one node. */
+static enum ctl_exit check_members(struct ctl *ctl, const struct first_config *config)
+{
+	if (config->host_count < 2 || config->host_count > FIRST_CONFIG_HOSTS_MAX)
+		return command_usage(ctl,
+				     "two copies need 2 to %u hosts at first, and a failover needs "
+				     "3; more can join later",
+				     FIRST_CONFIG_HOSTS_MAX);
+	for (uint32_t i = 0; i < config->host_count; i++) {
+		bool is_one_node = config->hosts[i][0] != '*';
+
+		for (uint32_t k = 0; k < i; k++)
+			is_one_node &= strcasecmp(config->hosts[i], config->hosts[k]) != 0;
+		if (!is_one_node)
+			return command_usage(ctl, "'%s': name each node once, and without a *",
+					     config->hosts[i]);
+	}
+	if (config->host_count == 2)
+		command_fail(ctl, CTL_OK, "warning: two nodes cannot fail over, so add a third");
+	return CTL_OK;
+}
+
+static enum ctl_exit run_init_cluster(struct ctl *ctl, int argc, char **argv)
+{
+	const bool is_store = command_take_word(&argc, argv, "--store");
+	struct first_config config = { .is_cache = command_take_word(&argc, argv, "--cache") };
+	enum ctl_exit code = check_folder_and_hosts(ctl, argc, argv);
+
+	if (code != CTL_OK)
+		return code;
+	if (is_store == config.is_cache)
+		return command_usage(ctl, "choose --store, which refuses new items when it is "
+					  "full, or --cache, which evicts unused ones");
+	config.folder = argv[1];
+	config.hosts = (const char *const *)argv + 2;
+	config.host_count = (uint32_t)argc - 2;
+	code = check_members(ctl, &config);
+	if (code == CTL_OK)
+		code = secure_files_init_cluster(ctl, &config);
+	if (code == CTL_OK)
+		first_config_print_steps(&config, ctl->out);
+	return code;
+}
+
+static void print_first_steps(FILE *out)
+{
+	fputs("\nIf the cluster is running already, keep its cluster.key: copy that one over "
+	      "the\n"
+	      "file in this folder first. A node with another key cannot reach the members.\n"
+	      "If the cluster has users, keep its files users and admin.secret too.\n\n"
+	      "Copy node.pem, node.key, users and cluster.key to /etc/godwit of each node,\n"
+	      "let the node's user read them, and set these options:\n\n"
+	      "    tls.certificate_file: /etc/godwit/node.pem\n"
+	      "    tls.key_file: /etc/godwit/node.key\n"
+	      "    users.file: /etc/godwit/users\n"
+	      "    cluster.key_file: /etc/godwit/cluster.key\n"
+	      "    admin.tls_listen: 0.0.0.0:7781\n"
+	      "    memcached.tls_listen: 0.0.0.0:11212\n"
+	      "    resp.tls_listen: 0.0.0.0:6380\n"
+	      "    data.clear: refuse\n\n"
+	      "For Redis' cluster clients, also set resp.cluster_tls_listen: 0.0.0.0:7380\n"
+	      "if the cluster is new or has slots. They connect to each node's address, or to\n"
+	      "its resp.cluster_tls_advertise, so the certificate must name all of these.\n\n"
+	      "Clients need ca.pem. The secret of the user admin is in admin.secret:\n\n"
+	      "    export GODWIT_CA_FILE=ca.pem GODWIT_TOKEN_FILE=admin.secret\n"
+	      "    export GODWIT_ADMIN=HOST:7781\n"
+	      "    godwitctl status\n\n"
+	      "Keep ca.key and admin.secret away from the nodes. In a running cluster, set\n"
+	      "data.clear only when all clients of the UDP data port log in.\n",
+	      out);
+}
+
+/* A renewal that names the wrong folder makes a new CA, so the first and the last lines say that. */
+static enum ctl_exit run_init(struct ctl *ctl, int argc, char **argv)
+{
+	enum ctl_exit code = check_folder_and_hosts(ctl, argc, argv);
+	const bool is_renewal = code == CTL_OK && secure_files_are_complete(argv[1]);
+	const bool is_new = code == CTL_OK && secure_files_need_authority(argv[1]);
+
+	if (code == CTL_OK)
+		code = secure_files_init(ctl, argv[1], (const char *const *)argv + 2,
+					 (uint32_t)argc - 2);
+	if (code != CTL_OK)
+		return code;
+	printable_line(ctl->out, "%s in %s. The nodes' new certificate lasts %d days.",
+		       is_new ? "Created a NEW CA" : "Kept the CA", argv[1],
+		       SECURE_CERTIFICATE_DAYS);
+	fputs("It names only these hosts:", ctl->out);
+	for (int i = 2; i < argc; i++)
+		fprintf(ctl->out, " %s", argv[i]);
+	fputc('\n', ctl->out);
+	if (is_renewal)
+		fputs("Copy node.pem and node.key to each node. Clients need no change.\n",
+		      ctl->out);
+	else
+		print_first_steps(ctl->out);
+	if (is_new)
+		fputs("\nThis was NOT A RENEWAL: clients with an earlier ca.pem refuse this "
+		      "certificate.\n"
+		      "To renew one, name the folder that has its ca.key, or . inside that "
+		      "folder.\n",
+		      ctl->out);
+	return CTL_OK;
+}
+
+static enum ctl_exit run_client(struct ctl *ctl, int argc, char **argv)
+{
+	enum ctl_exit code;
+
+	if (argc != 3)
+		return command_usage(ctl, "expected a folder and a name");
+	code = check_name(ctl, argv[2]);
+	if (code == CTL_OK)
+		code = secure_files_certify(ctl, argv[1], argv[2]);
+	if (code == CTL_OK)
+		printable_line(ctl->out, "%s/client-%s.pem has the certificate and its key",
+			       argv[1], argv[2]);
+	return code;
+}
+
+/* Returns the line for the file, which the caller frees; NULL without memory. argv is FILE NAME RIGHT PREFIX..., from 1 on. */
+static char *make_line(int argc, char **argv, const char *proof, const char *alternative_name,
+		       bool has_all_keys)
+{
+	char *line = NULL;
+	size_t size;
+	FILE *out = open_memstream(&line, &size);
+
+	if (!out)
+		return NULL;
+	fprintf(out, "%s %s %s%s%s", argv[2], argv[3],
+		alternative_name ? USERS_FILE_ALTERNATIVE_NAME : proof,
+		alternative_name ? alternative_name : "", has_all_keys ? " *" : "");
+	for (int i = 4; i < argc; i++)
+		fprintf(out, " %s", argv[i]);
+	fclose(out);
+	return line;
+}
+
+static enum ctl_exit check_user(struct ctl *ctl, int argc, char **argv, bool has_all_keys)
+{
+	if (argc < 4)
+		return command_usage(ctl, "expected a file, a name and a right");
+	if (has_all_keys && argc > 4)
+		return command_usage(ctl, "a user with all keys takes no prefix");
+	for (int i = 3; i < argc; i++) {
+		if (!argv[i][0] || argv[i][0] == '-' || strpbrk(argv[i], " \t\r\n"))
+			return command_usage(
+				ctl,
+				"unexpected argument '%s'; in a prefix, write a blank as "
+				"%%20 and a leading - as %%2D",
+				argv[i]);
+	}
+	return check_name(ctl, argv[2]);
+}
+
+static enum ctl_exit run_add(struct ctl *ctl, int argc, char **argv)
+{
+	const char *name = command_take_option(&argc, argv, "--alternative-name");
+	bool has_certificate = command_take_word(&argc, argv, "--certificate") || name;
+	bool has_all_keys = command_take_word(&argc, argv, "--all-keys") ||
+			    (argc > 3 && strcmp(argv[3], "admin") == 0);
+	struct secure_secret secret = { .proof = "certificate" };
+	enum ctl_exit code = check_user(ctl, argc, argv, has_all_keys);
+	const bool is_new_file = code == CTL_OK && access(argv[1], F_OK) != 0;
+	char *line;
+
+	if (code == CTL_OK && name && (!name[0] || name[0] == '-' || strpbrk(name, " \t\r\n")))
+		code = command_usage(ctl, "--alternative-name takes a URI or a DNS name");
+	if (code == CTL_OK && !has_certificate)
+		code = secure_secret_make(ctl, &secret);
+	if (code != CTL_OK)
+		return code;
+	line = make_line(argc, argv, secret.proof, name, has_all_keys);
+	code = line ? secure_files_add_user(ctl, argv[1], line)
+		    : command_fail(ctl, CTL_ERROR, "out of memory");
+	free(line);
+	if (code == CTL_OK && !has_certificate)
+		fprintf(ctl->out, "%s\n", secret.text);
+	if (code == CTL_OK && is_new_file)
+		command_fail(
+			ctl, code,
+			"%s is a new file with only this user; in the place of a node's file, it "
+			"would lock all others out",
+			argv[1]);
+	if (code == CTL_OK && !has_all_keys && argc == 4)
+		command_fail(ctl, code,
+			     "%s has no keys, so it can read only metrics and statistics", argv[2]);
+	return code;
+}
+
+static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
+{
+	if (argc != 3)
+		return command_usage(ctl, "expected a file and a name");
+	return secure_files_remove_user(ctl, argv[1], argv[2]);
+}
+
+const struct command commands_secure[] = {
+	{ "init", "FOLDER --store|--cache HOST...",
+	  "write the secrets and the configuration of a new cluster",
+	  "The cluster has TLS, users and two copies. Each HOST is the address or the name of one "
+	  "node. The command says what to copy where.\n"
+	  "A store keeps its items and saves snapshots. A cache evicts when it is full, and also "
+	  "opens memcached's port.\n"
+	  "Secrets that the folder has are kept, and a godwitd.yaml is never replaced.\n",
+	  run_init_cluster, COMMAND_CHANGES },
+	{ "secure init", "FOLDER HOST...", "make certificates, a cluster key and a first user",
+	  "Each HOST is a name or an address at which clients reach a node. The command says "
+	  "which options to set.\n"
+	  "Run it again, with all hosts, to renew the nodes' certificate or to change its hosts. "
+	  "The authority, the key and the users stay as they are. A folder without a CA gets a new "
+	  "one, which no present client trusts. The first line of output says which has "
+	  "happened.\n",
+	  run_init, COMMAND_CHANGES },
+	{ "secure client", "FOLDER NAME", "make a certificate for a client",
+	  "Nodes accept it if tls.client_ca_file is the folder's ca.pem. godwitctl user add "
+	  "--certificate gives NAME its rights.\n",
+	  run_client, COMMAND_CHANGES },
+	{ "user add", "FILE NAME read|write|admin [--all-keys | PREFIX...]",
+	  "add a user to a users.file, and print its secret",
+	  "The file keeps only a digest, so save the secret. For a name that exists, it adds a "
+	  "second secret.\n"
+	  "With --certificate the user has no secret, and is known by a certificate of that name.\n"
+	  "If the certificate has no common name, give its URI or DNS name by --alternative-name.\n"
+	  "Copy the file to every node, which reads it again by itself.\n",
+	  run_add, COMMAND_CHANGES },
+	{ "user remove", "FILE NAME", "remove a user from a users.file",
+	  "Its connections end with their next command.\n", run_remove, COMMAND_CHANGES },
+	{ 0 },
+};

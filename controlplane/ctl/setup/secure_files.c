@@ -1,0 +1,393 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A file of users is written only if the node's own parser accepts it. */
+#include "controlplane/ctl/setup/secure_files.h"
+
+#include <ctype.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <openssl/pem.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "controlplane/config/users_file.h"
+#include "controlplane/ctl/setup/cluster_key.h"
+#include "controlplane/util/certificate.h"
+
+#define MODE_SECRET 0600
+#define MODE_PUBLIC 0644
+
+/* ---- files ---- */
+
+/* A path that is too long becomes "", which nothing can open. */
+static const char *join(char path[PATH_MAX], const char *first, const char *joint, const char *last)
+{
+	if (snprintf(path, PATH_MAX, "%s%s%s", first, joint, last) >= PATH_MAX)
+		path[0] = '\0';
+	return path;
+}
+
+static bool has_file(const char *folder, const char *name)
+{
+	char path[PATH_MAX];
+
+	return access(join(path, folder, "/", name), F_OK) == 0 || errno != ENOENT;
+}
+
+static bool fill(int fd, const char *former_path, const char *bytes, size_t size, mode_t mode)
+{
+	struct stat former;
+
+	if (stat(former_path, &former) == 0) {
+		mode = former.st_mode & 0777;
+		if (fchown(fd, former.st_uid, former.st_gid) != 0)
+			return false;
+	}
+	errno = ENOSPC; /* of a short write */
+	return fchmod(fd, mode) == 0 && write(fd, bytes, size) == (ssize_t)size && fsync(fd) == 0;
+}
+
+static enum ctl_exit put_file(struct ctl *ctl, const char *path, const char *bytes, size_t size,
+			      mode_t mode)
+{
+	char real[PATH_MAX], temporary[PATH_MAX];
+	const char *target = realpath(path, real) ? real : path;
+	int fd, error = 0;
+
+	join(temporary, target, ".", "XXXXXX");
+	fd = mkostemp(temporary, O_CLOEXEC);
+	if (fd < 0 || !fill(fd, target, bytes, size, mode) || rename(temporary, target) != 0)
+		error = errno;
+	if (fd >= 0)
+		close(fd);
+	if (fd >= 0 && error != 0)
+		unlink(temporary);
+	return error == 0
+		       ? CTL_OK
+		       : command_fail(ctl, CTL_ERROR, "cannot write %s: %s", path, strerror(error));
+}
+
+static enum ctl_exit put_secret(struct ctl *ctl, const char *folder, const char *name,
+				const struct secure_secret *secret)
+{
+	char path[PATH_MAX], line[sizeof(secret->text) + 1];
+
+	snprintf(line, sizeof(line), "%s\n", secret->text);
+	return put_file(ctl, join(path, folder, "/", name), line, strlen(line), MODE_SECRET);
+}
+
+enum ctl_exit secure_secret_make(struct ctl *ctl, struct secure_secret *secret)
+{
+	const size_t head_size = strlen(USERS_FILE_SECRET);
+	struct user_proof proof;
+
+	if (cluster_key_make(secret->text) != 0)
+		return command_fail(ctl, CTL_ERROR, "cannot get random numbers from the kernel");
+	proof = user_proof_of(USER_BY_SECRET, secret->text, strlen(secret->text));
+	strcpy(secret->proof, USERS_FILE_SECRET);
+	sodium_bin2hex(secret->proof + head_size, sizeof(secret->proof) - head_size, proof.digest,
+		       sizeof(proof.digest));
+	return CTL_OK;
+}
+
+/* ---- users ---- */
+
+/* Returns NULL if a node would take 'text', else what is wrong with it. */
+static const char *judge_users(const char *text, size_t size, uint32_t *line)
+{
+	struct users *users = users_create();
+	const char *problem = users ? users_file_parse(users, text, size, line) : "out of memory";
+
+	users_destroy(users);
+	return problem;
+}
+
+/* Each changes the text in 'file'. */
+typedef enum ctl_exit change_fn(struct ctl *ctl, struct secret_file *file, const char *argument);
+
+static bool is_line_of(const struct secret_line *line, const char *name, size_t name_size)
+{
+	return line->size > name_size && memcmp(line->text, name, name_size) == 0 &&
+	       isblank((unsigned char)line->text[name_size]);
+}
+
+static bool has_user(const struct secret_file *file, const char *name, size_t name_size)
+{
+	struct secret_line line = { 0 };
+
+	while (secret_line_next(&line, file->text, file->size)) {
+		if (is_line_of(&line, name, name_size))
+			return true;
+	}
+	return false;
+}
+
+static enum ctl_exit append_line(struct ctl *ctl, struct secret_file *file, const char *line)
+{
+	const int name_size = (int)strcspn(line, " ");
+	const char *joint = file->size > 0 && file->text[file->size - 1] != '\n' ? "\n" : "";
+	size_t room = sizeof(file->text) - file->size;
+	size_t size = (size_t)snprintf(file->text + file->size, room, "%s%s\n", joint, line);
+
+	if (size >= room)
+		return command_fail(ctl, CTL_ERROR, "a file of users may have at most 16 KiB");
+	if (has_user(file, line, (size_t)name_size))
+		command_fail(
+			ctl, CTL_OK,
+			"%.*s exists, and its earlier secrets keep their rights; to end those, "
+			"run user remove before user add",
+			name_size, line);
+	file->size += size;
+	return CTL_OK;
+}
+
+static enum ctl_exit drop_lines(struct ctl *ctl, struct secret_file *file, const char *name)
+{
+	const size_t size_before = file->size, name_size = strlen(name);
+	struct secret_line line = { 0 };
+
+	while (secret_line_next(&line, file->text, file->size)) {
+		char *begin = file->text + (line.text - file->text);
+
+		if (!is_line_of(&line, name, name_size))
+			continue;
+		while (begin > file->text && begin[-1] != '\n')
+			begin--;
+		memmove(begin, line.next, (size_t)(file->text + file->size - line.next));
+		file->size -= (size_t)(line.next - begin);
+		line.next = begin;
+	}
+	return file->size < size_before ? CTL_OK
+					: command_fail(ctl, CTL_NO, "there is no user %s", name);
+}
+
+static enum ctl_exit rewrite_users(struct ctl *ctl, const char *path, change_fn *change,
+				   const char *argument)
+{
+	struct secret_file file;
+	int result = secret_file_read(&file, path, SECRET_FILE_START_MS);
+	const char *problem;
+	enum ctl_exit code;
+	uint32_t line = 0;
+
+	if (result != 0 && !(result == -ENOENT && change == append_line))
+		return command_fail(ctl, CTL_ERROR, "cannot read %s: %s", path, file.problem);
+	code = change(ctl, &file, argument);
+	if (code != CTL_OK)
+		return code;
+	problem = judge_users(file.text, file.size, &line);
+	if (problem && line > 0)
+		return command_fail(ctl, CTL_ERROR, "%s is unchanged: line %u: %s", path, line,
+				    problem);
+	if (problem)
+		return command_fail(ctl, CTL_ERROR, "%s is unchanged: %s", path, problem);
+	return put_file(ctl, path, file.text, file.size, MODE_SECRET);
+}
+
+/* Commands that run at the same time take turns, by a lock on the folder: the file itself is replaced. */
+static enum ctl_exit change_users(struct ctl *ctl, const char *path, change_fn *change,
+				  const char *argument)
+{
+	char copy[PATH_MAX];
+	enum ctl_exit code;
+	int folder;
+
+	join(copy, path, "", "");
+	folder = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (folder >= 0)
+		flock(folder, LOCK_EX);
+	code = rewrite_users(ctl, path, change, argument);
+	if (folder >= 0)
+		close(folder);
+	return code;
+}
+
+enum ctl_exit secure_files_add_user(struct ctl *ctl, const char *path, const char *line)
+{
+	uint32_t number;
+	const char *problem = judge_users(line, strlen(line), &number);
+
+	return problem ? command_fail(ctl, CTL_USAGE, "%s", problem)
+		       : change_users(ctl, path, append_line, line);
+}
+
+enum ctl_exit secure_files_remove_user(struct ctl *ctl, const char *path, const char *name)
+{
+	return change_users(ctl, path, drop_lines, name);
+}
+
+/* ---- certificates ---- */
+
+/* Writes those of 'x509' and 'key' that are not NULL. */
+static enum ctl_exit put_pem(struct ctl *ctl, const char *folder, const char *name, X509 *x509,
+			     EVP_PKEY *key)
+{
+	BIO *text = BIO_new(BIO_s_secmem());
+	char path[PATH_MAX], *bytes;
+	enum ctl_exit code;
+	long size;
+
+	if (text && (!x509 || PEM_write_bio_X509(text, x509)) &&
+	    (!key || PEM_write_bio_PrivateKey(text, key, NULL, NULL, 0, NULL, NULL)) &&
+	    (size = BIO_get_mem_data(text, &bytes)) > 0)
+		code = put_file(ctl, join(path, folder, "/", name), bytes, (size_t)size,
+				key ? MODE_SECRET : MODE_PUBLIC);
+	else
+		code = command_fail(ctl, CTL_ERROR, "out of memory");
+	BIO_free(text);
+	return code;
+}
+
+static enum ctl_exit read_authority(struct ctl *ctl, const char *folder,
+				    struct certificate *authority)
+{
+	char path[PATH_MAX];
+	BIO *x509 = BIO_new_file(join(path, folder, "/", "ca.pem"), "r");
+	BIO *key = BIO_new_file(join(path, folder, "/", "ca.key"), "r");
+
+	authority->x509 = x509 ? PEM_read_bio_X509(x509, NULL, NULL, "") : NULL;
+	authority->key = key ? PEM_read_bio_PrivateKey(key, NULL, NULL, "") : NULL;
+	BIO_free(x509);
+	BIO_free(key);
+	if (authority->x509 && authority->key &&
+	    X509_check_private_key(authority->x509, authority->key))
+		return CTL_OK;
+	return command_fail(ctl, CTL_ERROR,
+			    "cannot read ca.pem and its key ca.key in %s: name the folder that "
+			    "godwitctl secure init has filled, which has both. An empty folder "
+			    "would get a new CA, which no present client trusts",
+			    folder);
+}
+
+/* The authority of the folder signs it, unless it is that authority. 'key_name' NULL: the key follows the certificate. */
+static enum ctl_exit issue(struct ctl *ctl, const char *folder,
+			   const struct certificate_request *request, const char *name,
+			   const char *key_name)
+{
+	const bool is_signed = request->use != CERTIFICATE_AUTHORITY;
+	struct certificate authority = { 0 }, made = { 0 };
+	enum ctl_exit code = is_signed ? read_authority(ctl, folder, &authority) : CTL_OK;
+
+	if (code == CTL_OK && !certificate_init(&made, request, is_signed ? &authority : NULL))
+		code = command_fail(ctl, CTL_ERROR, "OpenSSL cannot make the certificate %s", name);
+	if (code == CTL_OK && key_name)
+		code = put_pem(ctl, folder, key_name, NULL, made.key);
+	if (code == CTL_OK)
+		code = put_pem(ctl, folder, name, made.x509, key_name ? NULL : made.key);
+	certificate_fini(&made);
+	certificate_fini(&authority);
+	return code;
+}
+
+enum ctl_exit secure_files_certify(struct ctl *ctl, const char *folder, const char *name)
+{
+	const struct certificate_request request = { .use = CERTIFICATE_CLIENT,
+						     .name = name,
+						     .days = SECURE_CERTIFICATE_DAYS };
+	char file[PATH_MAX];
+
+	return issue(ctl, folder, &request, join(file, "client-", name, ".pem"), NULL);
+}
+
+/* ---- a whole folder ---- */
+
+static enum ctl_exit make_cluster_key(struct ctl *ctl, const char *folder)
+{
+	struct secure_secret key;
+	enum ctl_exit code = secure_secret_make(ctl, &key);
+
+	return code == CTL_OK ? put_secret(ctl, folder, "cluster.key", &key) : code;
+}
+
+/* Adds a user with all keys, and saves its secret as NAME.secret. 'comment' follows its line. */
+static enum ctl_exit make_user(struct ctl *ctl, const char *folder, const char *name,
+			       const char *right, const char *comment)
+{
+	struct secure_secret secret;
+	char path[PATH_MAX], line[sizeof(secret.proof) + sizeof(USERS_FILE_GUESTS) + 16];
+	enum ctl_exit code = secure_secret_make(ctl, &secret);
+
+	if (code == CTL_OK)
+		code = put_secret(ctl, folder, join(path, name, ".", "secret"), &secret);
+	if (code != CTL_OK)
+		return code;
+	snprintf(line, sizeof(line), "%s %s %s *%s", name, right, secret.proof, comment);
+	return secure_files_add_user(ctl, join(path, folder, "/", "users"), line);
+}
+
+bool secure_files_are_complete(const char *folder)
+{
+	return has_file(folder, "node.pem") && has_file(folder, "cluster.key") &&
+	       has_file(folder, "users");
+}
+
+/* Certificates that another authority has signed are not replaced. */
+bool secure_files_need_authority(const char *folder)
+{
+	return !has_file(folder, "ca.pem") && !has_file(folder, "ca.key") &&
+	       !has_file(folder, "node.pem");
+}
+
+enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char *const *hosts,
+				uint32_t host_count)
+{
+	const struct certificate_request authority = { .use = CERTIFICATE_AUTHORITY,
+						       .name = "Godwit cluster authority",
+						       .days = SECURE_AUTHORITY_DAYS };
+	const struct certificate_request node = { CERTIFICATE_SERVER, "Godwit node",
+						  SECURE_CERTIFICATE_DAYS, hosts, host_count };
+	enum ctl_exit code = CTL_OK;
+
+	if (mkdir(folder, 0700) != 0 && errno != EEXIST)
+		return command_fail(ctl, CTL_ERROR, "cannot make the folder %s: %s", folder,
+				    strerror(errno));
+	if (secure_files_need_authority(folder))
+		code = issue(ctl, folder, &authority, "ca.pem", "ca.key");
+	if (code == CTL_OK)
+		code = issue(ctl, folder, &node, "node.pem", "node.key");
+	if (code == CTL_OK && !has_file(folder, "cluster.key"))
+		code = make_cluster_key(ctl, folder);
+	if (code == CTL_OK && !has_file(folder, "users"))
+		code = make_user(ctl, folder, "admin", "admin", "\n" USERS_FILE_GUESTS);
+	return code;
+}
+
+static enum ctl_exit put_config(struct ctl *ctl, const struct first_config *config)
+{
+	char path[PATH_MAX], *text = NULL;
+	size_t size;
+	FILE *out = open_memstream(&text, &size);
+	enum ctl_exit code;
+
+	if (out)
+		first_config_write(config, out);
+	if (out && fclose(out) == 0)
+		code = put_file(ctl, join(path, config->folder, "/", "godwitd.yaml"), text, size,
+				MODE_PUBLIC);
+	else
+		code = command_fail(ctl, CTL_ERROR, "out of memory");
+	free(text);
+	return code;
+}
+
+/* The configuration is written last, so a run that has failed can be repeated. */
+enum ctl_exit secure_files_init_cluster(struct ctl *ctl, const struct first_config *config)
+{
+	char path[PATH_MAX];
+	enum ctl_exit code;
+
+	if (access(join(path, config->folder, "/", "godwitd.yaml"), F_OK) == 0)
+		return command_fail(
+			ctl, CTL_NO,
+			"nothing was changed, because %s exists: choose another folder, or move "
+			"that file away. For a new certificate, run godwitctl secure init",
+			path);
+	code = secure_files_init(ctl, config->folder, config->hosts, config->host_count);
+	if (code == CTL_OK && !has_file(config->folder, "app.secret"))
+		code = make_user(ctl, config->folder, "app", "write", "");
+	return code == CTL_OK ? put_config(ctl, config) : code;
+}

@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Times, slow requests and hot keys as tables. */
+#include "controlplane/ctl/views/request_view.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "controlplane/ctl/text/json_path.h"
+#include "controlplane/ctl/text/json_table.h"
+#include "controlplane/util/printable.h"
+#include "controlplane/ctl/text/table.h"
+#include "controlplane/util/json_bytes.h"
+#include "controlplane/util/utc_text.h"
+
+/* ---- times ---- */
+
+/* What is no operation has a longer name here. */
+static void format_operation(const struct json_cell *cell)
+{
+	const char *name = json_text_at(cell->value, "");
+
+	if (strcmp(name, "parked") == 0)
+		name = "(waiting for a move)";
+	else if (strcmp(name, "pause") == 0)
+		name = "(pause of a worker)";
+	fputs(name, cell->out);
+}
+
+static const struct json_column time_columns[] = {
+	{ "OPERATION", "name", .format = format_operation },
+	{ ">COUNT", "count", .format = json_cell_integer },
+	{ ">MEAN", "mean_us", .format = json_cell_latency },
+	{ ">P50", "p50_us", .format = json_cell_latency },
+	{ ">P90", "p90_us", .format = json_cell_latency },
+	{ ">P99", "p99_us", .format = json_cell_latency },
+	{ ">P99.9", "p999_us", .format = json_cell_latency },
+	{ 0 },
+};
+
+int request_view_times(const json_t *latency, bool is_total, FILE *out)
+{
+	const json_t *array = json_value_at(latency, is_total ? "total.times" : "recent.times");
+	const struct json_table table = { .columns = time_columns, .rows = array };
+	char span[TABLE_NUMBER_SIZE];
+
+	if (!is_total)
+		fprintf(out, "last %s\n",
+			table_duration(span, json_integer_at(latency, "recent.ms")));
+	if (strcmp(json_text_at(json_array_get(array, 0), "name"), "all") != 0)
+		fprintf(out, "no requests%s\n",
+			is_total ? "" : "; --total shows all since the node started");
+	return json_array_size(array) > 0 ? json_table_print(&table, out) : 0;
+}
+
+/* ---- keys of users ---- */
+
+static void write_bytes_at(const json_t *object, const char *name, FILE *out)
+{
+	size_t size = 0;
+	char *bytes = json_bytes_get(object, name, &size);
+
+	printable_write(bytes ? bytes : "", size, "", out);
+	free(bytes);
+}
+
+static void format_key(const struct json_cell *cell)
+{
+	write_bytes_at(cell->row, "key", cell->out);
+}
+
+char *request_view_tag_advice(const json_t *tag)
+{
+	const bool is_hot = strcmp(json_text_at(tag, "kind"), "hot_tag") == 0;
+	char *text = NULL;
+	size_t size;
+	FILE *out = open_memstream(&text, &size);
+
+	if (!out)
+		return NULL;
+	fputs("the hash tag \"", out);
+	write_bytes_at(tag, "tag", out);
+	fprintf(out,
+		"\" %s partition %lld with about %lld %% of the %s, and no move can divide a tag: "
+		"give these keys many different tags, or none",
+		is_hot ? "loads" : "fills", json_integer_value(json_object_get(tag, "partition")),
+		json_integer_value(json_object_get(tag, "percent")),
+		is_hot ? "node's operations" : "bytes that the node owns");
+	fclose(out);
+	return text;
+}
+
+void request_view_silent(const json_t *reply, FILE *out)
+{
+	const json_t *node;
+	size_t i;
+
+	json_array_foreach(json_value_at(reply, "nodes"), i, node)
+	{
+		if (json_text_at(node, "error")[0])
+			printable_line(out, "no answer from %s: %s", json_text_at(node, "name"),
+				       json_text_at(node, "error"));
+	}
+}
+
+/* ---- slow requests ---- */
+
+static void format_when(const struct json_cell *cell)
+{
+	char when[UTC_TEXT_SIZE];
+
+	utc_text(when, (uint64_t)json_integer_value(cell->value), UTC_SECONDS);
+	fputs(when + strlen("2025-"), cell->out);
+}
+
+static void format_cause(const struct json_cell *cell)
+{
+	fputs(strcmp(json_text_at(cell->value, ""), "move") == 0 ? "move" : "busy", cell->out);
+}
+
+static void format_host(const struct json_cell *cell)
+{
+	const char *address = json_text_at(cell->value, "");
+	const char *port = strrchr(address, ':');
+
+	fwrite(address, 1, port ? (size_t)(port - address) : strlen(address), cell->out);
+}
+
+static const struct json_column slow_columns[] = {
+	{ "WHEN", "at_unix_ms", .format = format_when },
+	{ ">TOOK", "us", .format = json_cell_latency },
+	{ ">COUNT", "requests", .format = json_cell_integer },
+	{ "NODE", "node", .format = json_cell_text },
+	{ "CAUSE", "cause", .format = format_cause },
+	{ "CLIENT", "client", .format = format_host },
+	{ "OP", "operation", .format = json_cell_text },
+	{ "KEY", "", .format = format_key },
+	{ 0 },
+};
+
+int request_view_slow(const json_t *slow, FILE *out)
+{
+	const struct json_table table = { .columns = slow_columns,
+					  .rows = json_value_at(slow, "requests") };
+	uint64_t limit_us = json_integer_at(slow, "limit_us");
+	char limit[TABLE_NUMBER_SIZE];
+
+	request_view_silent(slow, out);
+	if (json_array_size(table.rows) > 0)
+		return json_table_print(&table, out);
+	if (limit_us > 0)
+		fprintf(out, "no request took %s or longer\n",
+			table_latency(limit, (double)limit_us));
+	else
+		fputs("slow requests are not noted; --limit 10ms begins it\n", out);
+	return 0;
+}
+
+/* ---- clients ---- */
+
+static void format_user(const struct json_cell *cell)
+{
+	write_bytes_at(cell->row, "user", cell->out);
+}
+
+static const struct json_column client_columns[] = {
+	{ ">REQUESTS/S", "requests_per_s", .format = json_cell_count },
+	{ ">MEMORY", "held_bytes", .format = json_cell_bytes },
+	{ ">CONNECTIONS", "connections", .format = json_cell_integer },
+	{ "NODE", "node", .format = json_cell_text },
+	{ "PROTOCOL", "protocol", .format = json_cell_text },
+	{ "ADDRESS", "address", .format = json_cell_text },
+	{ "USER", "", .format = format_user },
+	{ 0 },
+};
+
+int request_view_clients(const json_t *clients, const char *order, FILE *out)
+{
+	const struct json_table table = { .columns = client_columns,
+					  .rows = json_value_at(clients, order) };
+
+	request_view_silent(clients, out);
+	if (json_array_size(table.rows) > 0)
+		return json_table_print(&table, out);
+	fputs("no client has used memcached's or Redis' port in the last second\n", out);
+	return 0;
+}
+
+/* ---- hot keys ---- */
+
+static void format_share(const struct json_cell *cell)
+{
+	double all = json_number_at(cell->reply, "operations_per_s");
+
+	fprintf(cell->out, "%.1f%%", all > 0 ? json_number_value(cell->value) / all * 100 : 0);
+}
+
+static const struct json_column hot_columns[] = {
+	{ ">OPS/S", "per_second", .format = json_cell_count },
+	{ ">SHARE", "per_second", .format = format_share },
+	{ ">PARTITION", "partition", .format = json_cell_integer },
+	{ "NODE", "node", .format = json_cell_text },
+	{ "KEY", "", .format = format_key },
+	{ 0 },
+};
+
+int request_view_hot(const json_t *hot, size_t count_max, FILE *out)
+{
+	const struct json_table table = { .columns = hot_columns,
+					  .rows = json_value_at(hot, "keys"),
+					  .row_count_max = count_max,
+					  .reply = hot };
+
+	request_view_silent(hot, out);
+	if (json_array_size(table.rows) > 0)
+		return json_table_print(&table, out);
+	fputs("no key stands out: none had a thousandth of the last requests, or "
+	      "admin.hot_keys is off\n",
+	      out);
+	return 0;
+}

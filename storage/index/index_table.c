@@ -1,0 +1,316 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* An rte_hash in memory of its own. */
+#include "storage/index/index_table.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <rte_common.h>
+#include <rte_hash.h>
+#include <rte_ring.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "storage/base/key.h"
+
+/* The fixed part of an rte_hash: ring, hash and heap headers, alignment. */
+#define TABLE_OVERHEAD ((size_t)64 << 10)
+
+/* Keys per bulk lookup: rte_hash answers 64 wrongly, because its mask of hits overflows. */
+#define BULK_MAX 32u
+
+/* Smaller tables lie in small pages: buckets, entries and ring would share their huge ones. */
+#define HUGE_ENTRIES_MIN ((1u << 19) - 1)
+
+/* Bytes of entries kept resident ahead of the owner, who adds some millions per second at most. */
+#define ENTRIES_LEAD ((size_t)256 << 10)
+
+static uint32_t table_signature(const void *key, uint32_t size, uint32_t seed)
+{
+	uint64_t digest;
+
+	(void)size;
+	(void)seed;
+	memcpy(&digest, key, sizeof(digest));
+	return key_digest_signature(digest);
+}
+
+static bool has_huge_pages(const struct index_table *table)
+{
+	return table->entry_max >= HUGE_ENTRIES_MIN;
+}
+
+static void plan_range(const struct index_table *table, struct resident_range *range,
+		       const void *start, size_t size)
+{
+	resident_range_init(range, (uint8_t *)(uintptr_t)start, size,
+			    has_huge_pages(table) ? 0 : SIZE_MAX, ENTRIES_LEAD);
+}
+
+struct index_table *index_table_create(const char *name, uint32_t entry_max)
+{
+	struct index_table *table = calloc(1, sizeof(*table));
+
+	if (!table)
+		return NULL;
+	table->entry_max = entry_max;
+	index_memory_init(&table->memory, name,
+			  ((size_t)entry_max + 1) * INDEX_TABLE_BYTES_PER_ENTRY + TABLE_OVERHEAD,
+			  has_huge_pages(table) ? MAPPING_HUGE_PAGE_SIZE : TABLE_OVERHEAD);
+	if (table->memory.mapping.start)
+		plan_range(table, &table->resident_whole, table->memory.mapping.start,
+			   table->memory.mapping.size);
+	return table;
+}
+
+/* What rte_hash has reserved and does not use is not kept in memory: the ring of positions, half of its store of keys, and the other
+ * half until positions reach it. Where its parts are not known, all stays.
+ */
+static void give_back_spare(struct index_table *table)
+{
+	struct rte_ring *ring = table->positions.ring;
+	size_t count = (size_t)table->entry_max + 1;
+
+	if (!table->memory.mapping.start)
+		table->resident_whole = (struct resident_range){ 0 };
+	if (!ring || !table->buckets.first)
+		return;
+	index_memory_give_up(&table->memory, &ring[1], ring->size * sizeof(uint32_t));
+	index_memory_give_up(&table->memory, table->entries, (2 * count - 1) * sizeof(uint64_t));
+	plan_range(table, &table->resident_entries, table->entries,
+		   count * sizeof(uint64_t) + MAPPING_PAGE_SIZE);
+	plan_range(table, &table->resident_whole, table->buckets.first,
+		   count / INDEX_BUCKET_KEYS * sizeof(struct index_bucket));
+	table->resident_whole.resident = table->resident_whole.size;
+}
+
+bool index_table_prefault(struct index_table *table)
+{
+	size_t reached = __atomic_load_n(&table->positions.reached, __ATOMIC_RELAXED);
+
+	return resident_range_advance(&table->resident_entries, reached * sizeof(uint64_t));
+}
+
+size_t index_table_resident_bytes(const struct index_table *table)
+{
+	return resident_range_bytes(&table->resident_whole) +
+	       resident_range_bytes(&table->resident_entries);
+}
+
+static int create_hash(struct index_table *table)
+{
+	struct rte_hash_parameters params = {
+		.name = table->memory.name,
+		.entries = table->entry_max,
+		.key_len = sizeof(uint64_t),
+		.hash_func = table_signature,
+		.extra_flag = RTE_HASH_EXTRA_FLAGS_RW_CONCURRENCY_LF |
+			      RTE_HASH_EXTRA_FLAGS_NO_FREE_ON_DEL,
+	};
+
+	index_memory_open(&table->memory);
+	params.socket_id = table->memory.socket_id;
+	table->hash = rte_hash_create(&params);
+	index_memory_seal(&table->memory);
+	if (!table->hash)
+		return -ENOMEM;
+	table->entries = index_entries_pack(table->hash, &params, &table->memory);
+	if (table->entries)
+		index_buckets_find(&table->buckets, table->hash, table->entries, &table->memory,
+				   (table->entry_max + 1) / INDEX_BUCKET_KEYS);
+	index_positions_init(&table->positions, table->memory.name, table->entries,
+			     table->entry_max);
+	give_back_spare(table);
+	return 0;
+}
+
+/* DPDK writes to all memory that a heap is given. Its pages are made before, in steps. */
+int index_table_build(struct index_table *table)
+{
+	struct resident_range *whole = &table->resident_whole;
+
+	resident_range_advance(whole, whole->size);
+	if (whole->resident < whole->size)
+		return -EAGAIN;
+	if (create_hash(table) != 0)
+		return -ENOMEM;
+	index_table_prefault(table);
+	return 0;
+}
+
+void index_table_destroy(struct index_table *table)
+{
+	if (!table)
+		return;
+	index_memory_before_free(&table->memory);
+	rte_hash_free(table->hash);
+	index_memory_fini(&table->memory);
+	free(table);
+}
+
+struct item *index_table_find(const struct index_table *table, uint64_t digest)
+{
+	const struct index_key key = index_key_of(digest);
+	void *entry;
+	int position = rte_hash_lookup_with_hash_data(table->hash, &key.digest,
+						      key_digest_signature(digest), &entry);
+
+	return position >= 0 ? index_entry_item((uintptr_t)entry) : NULL;
+}
+
+int32_t index_table_position(const struct index_table *table, uint64_t digest)
+{
+	const struct index_key key = index_key_of(digest);
+
+	if (table->buckets.first)
+		return index_buckets_search(&table->buckets, digest);
+	return RTE_MAX(
+		rte_hash_lookup_with_hash(table->hash, &key.digest, key_digest_signature(digest)), -1);
+}
+
+/* rte_hash tells the key at a position, but not its data. */
+struct item *index_table_find_at(const struct index_table *table, int32_t position)
+{
+	void *key, *entry;
+
+	if (rte_hash_get_key_with_position(table->hash, position, &key) != 0 ||
+	    rte_hash_lookup_with_hash_data(table->hash, key, table_signature(key, 0, 0), &entry) !=
+		    position)
+		return NULL;
+	return index_entry_item((uintptr_t)entry);
+}
+
+/* Asks rte_hash for the digests at[0..count). */
+static void find_some(const struct index_table *table, const uint64_t *digests, const uint8_t *at,
+		      uint32_t count, struct item **items)
+{
+	hash_sig_t signatures[BULK_MAX];
+	struct index_key keys[BULK_MAX];
+	const void *pointers[BULK_MAX];
+	void *entries[BULK_MAX];
+	uint64_t hits = 0;
+
+	for (uint32_t i = 0; i < count; i++) {
+		signatures[i] = key_digest_signature(digests[at[i]]);
+		keys[i] = index_key_of(digests[at[i]]);
+		pointers[i] = &keys[i].digest;
+		entries[i] = NULL;
+	}
+	rte_hash_lookup_with_hash_bulk_data(table->hash, pointers, signatures, count, &hits,
+					    entries);
+	for (uint32_t i = 0; i < count; i++) {
+		items[at[i]] = index_entry_item((uintptr_t)entries[i]);
+		rte_prefetch0(items[at[i]]);
+	}
+}
+
+void index_table_find_missing(const struct index_table *table, const uint64_t *digests,
+			      uint32_t count, struct item **items)
+{
+	uint8_t at[SHARD_BATCH_MAX];
+	uint32_t missing = 0;
+
+	for (uint32_t i = 0; i < count; i++) {
+		if (unlikely(!items[i]))
+			at[missing++] = (uint8_t)i;
+	}
+	for (uint32_t done = 0; done < missing; done += BULK_MAX)
+		find_some(table, digests, at + done, RTE_MIN(missing - done, BULK_MAX), items);
+}
+
+/* Most keys are the first with their tag in their first bucket. */
+static void guess_all(struct index_buckets buckets, const uint64_t *digests, uint32_t count,
+		      struct item **items)
+{
+	int32_t guesses[SHARD_BATCH_MAX];
+
+	for (uint32_t i = 0; i < count; i++)
+		index_buckets_prefetch(&buckets, digests[i]);
+	for (uint32_t i = 0; i < count; i++)
+		guesses[i] = index_buckets_guess(&buckets, digests[i]);
+	for (uint32_t i = 0; i < count; i++) {
+		items[i] = index_buckets_guessed(&buckets, digests[i], guesses[i]);
+		NOTE_ITEM_FOUND(items[i]);
+		rte_prefetch0(items[i]);
+	}
+}
+
+void index_table_find_bulk(const struct index_table *table, const uint64_t *digests, uint32_t count,
+			   struct item **items)
+{
+	if (table->buckets.first)
+		guess_all(table->buckets, digests, count, items);
+	else
+		memset(items, 0, count * sizeof(struct item *));
+	index_table_find_missing(table, digests, count, items);
+}
+
+static int put(struct index_table *table, uint64_t digest, const struct item *item)
+{
+	const struct index_key key = index_key_of(digest);
+
+	return rte_hash_add_key_with_hash_data(table->hash, &key.digest,
+					       key_digest_signature(digest),
+					       (void *)(uintptr_t)index_entry_make(digest, item));
+}
+
+static void set_entry(struct index_table *table, int32_t position, uint64_t digest,
+		      struct item *item)
+{
+	NOTE_ITEM_PUBLISHED(item);
+	__atomic_store_n(&table->entries[position], index_entry_make(digest, item),
+			 __ATOMIC_RELEASE);
+}
+
+/* rte_hash tells the position only of a key that is added without data. Its entry is then 0, in which no reader finds an item. */
+int32_t index_table_add(struct index_table *table, uint64_t digest, struct item *item)
+{
+	const struct index_key key = index_key_of(digest);
+	int32_t position;
+
+	index_positions_provide(&table->positions, table->hash);
+	if (likely(table->entries))
+		position = rte_hash_add_key_with_hash(table->hash, &key.digest,
+						      key_digest_signature(digest));
+	else
+		position = put(table, digest, item) == 0 ? index_table_position(table, digest) : -1;
+	if (unlikely(position < 0))
+		return -1;
+	if (likely(table->entries))
+		set_entry(table, position, digest, item);
+	table->entry_count++;
+	return position;
+}
+
+bool index_table_update(struct index_table *table, uint64_t digest, struct item *item)
+{
+	int32_t position = index_table_position(table, digest);
+
+	if (position < 0)
+		return false;
+	if (!table->entries)
+		return put(table, digest, item) == 0;
+	set_entry(table, position, digest, item);
+	return true;
+}
+
+int32_t index_table_remove(struct index_table *table, uint64_t digest)
+{
+	const struct index_key key = index_key_of(digest);
+	int32_t position;
+
+	/* rte_hash clears the tag by a plain store. A reader that misses the entry has to see what came before: that it was added to the
+	 * next table, or that the manifest which named it was replaced.
+	 */
+	__atomic_thread_fence(__ATOMIC_RELEASE);
+	position =
+		rte_hash_del_key_with_hash(table->hash, &key.digest, key_digest_signature(digest));
+	if (position < 0)
+		return -1;
+	table->entry_count--;
+	return position;
+}
+
+void index_table_free_position(struct index_table *table, int32_t position)
+{
+	index_positions_free(&table->positions, table->hash, position);
+}

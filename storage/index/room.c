@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Predicts what happens to memory and index when items arrive. */
+#include "storage/index/room.h"
+
+#include <sys/param.h>
+
+#include "storage/index/index.h"
+#include "storage/index/index_table.h"
+#include "storage/memory/item_pool.h"
+
+#define CLOSE_SHARE 128u
+
+struct room_need room_need_of(uint64_t entries, uint64_t bytes)
+{
+	uint64_t size = ITEM_HEADER_SIZE + bytes / MAX(entries, 1);
+	uint64_t block = size <= ITEM_SIZE_MAX ? item_pool_block_size((uint32_t)size) : size;
+
+	return (struct room_need){ entries * block, entries };
+}
+
+/* The index takes from the memory for items only when nothing else is left of node.memory_max. */
+static void lend(struct room *room, uint64_t bytes)
+{
+	uint64_t spare = MIN(bytes, room->spare_bytes);
+
+	room->spare_bytes -= spare;
+	room->free_bytes -= MIN(bytes - spare, room->free_bytes);
+}
+
+/* Doubles the index. Under a limit a larger table is asked for when the present one is three quarters full, so only the part of 'need' that has arrived by then
+ * competes with it for memory. False: there is no memory to build it.
+ */
+static bool grow(struct room *room, struct room_need need)
+{
+	uint64_t due = room->capacity / 4 * 3;
+	uint64_t arrived = MIN(due - MIN(due, room->entries), need.entries);
+	uint64_t taken = arrived * (need.bytes / MAX(need.entries, 1));
+	uint64_t left = room->free_bytes - MIN(taken, room->free_bytes);
+
+	if (room->spare_bytes != ROOM_ANY) {
+		uint64_t table = 2 * room->capacity * INDEX_TABLE_BYTES_PER_ENTRY;
+
+		if (table - MIN(table, room->spare_bytes) > left)
+			return false;
+		lend(room, room->capacity * INDEX_BYTES_PER_ENTRY);
+	}
+	room->capacity *= 2;
+	return true;
+}
+
+enum room_limit room_take(struct room *room, struct room_need need, enum room_use use)
+{
+	uint64_t entries = room->entries + need.entries;
+	/* A backup is full by its free slabs, because an item of any size may come. */
+	uint64_t kept = use == ROOM_FOR_OWNER ? 0 : room->loose_bytes;
+	struct room after = *room;
+
+	if (room->evicts || room->capacity == 0)
+		return ROOM_NO_LIMIT;
+	if (entries > room_entries_usable(room->entries_max, use))
+		return ROOM_WORKER;
+	while (entries > after.capacity / 4 * 3 && after.capacity < after.entries_max &&
+	       grow(&after, need))
+		continue;
+	kept += room_bytes_reserved(after.used_bytes + after.free_bytes, use);
+	if (need.bytes + kept > after.free_bytes)
+		return after.spare_bytes == 0 ? ROOM_PROCESS : ROOM_MEMORY;
+	if (entries > room_entries_usable(after.capacity, use))
+		return ROOM_INDEX;
+	after.used_bytes += need.bytes;
+	after.free_bytes -= need.bytes;
+	after.entries = entries;
+	*room = after;
+	return ROOM_NO_LIMIT;
+}
+
+enum room_limit room_first_limit(const struct room *room, enum room_use use, uint64_t *bytes)
+{
+	uint64_t size = MAX(room->used_bytes / MAX(room->entries, 1), 1);
+	uint64_t step_bytes = (room->used_bytes + room->free_bytes) / CLOSE_SHARE + 1;
+	const struct room_need step = { step_bytes, room->entries > 0 ? step_bytes / size : 0 };
+	enum room_limit limit = ROOM_NO_LIMIT;
+	struct room left = *room;
+
+	for (uint32_t i = 0; i <= CLOSE_SHARE && limit == ROOM_NO_LIMIT; i++)
+		limit = room_take(&left, step, use);
+	if (bytes)
+		*bytes = left.used_bytes - room->used_bytes;
+	return limit;
+}
+
+static bool is_within(uint64_t a, uint64_t b, uint64_t distance)
+{
+	return MAX(a, b) - MIN(a, b) <= distance;
+}
+
+bool room_is_close(const struct room *earlier, const struct room *now)
+{
+	uint64_t bytes = (now->used_bytes + now->free_bytes) / CLOSE_SHARE;
+
+	return earlier->capacity == now->capacity && earlier->evicts == now->evicts &&
+	       (earlier->entries == 0) == (now->entries == 0) &&
+	       is_within(earlier->used_bytes, now->used_bytes, bytes) &&
+	       is_within(earlier->free_bytes, now->free_bytes, bytes) &&
+	       is_within(earlier->spare_bytes, now->spare_bytes, bytes) &&
+	       is_within(earlier->entries, now->entries, now->capacity / CLOSE_SHARE) &&
+	       is_within(earlier->entries_max, now->entries_max, now->entries_max / CLOSE_SHARE);
+}
+
+bool room_equals(const struct room *a, const struct room *b)
+{
+	return a->used_bytes == b->used_bytes && a->free_bytes == b->free_bytes &&
+	       a->spare_bytes == b->spare_bytes && a->entries == b->entries &&
+	       a->capacity == b->capacity && a->entries_max == b->entries_max &&
+	       a->evicts == b->evicts;
+}
+
+const char *room_limit_lack(enum room_limit limit)
+{
+	if (limit == ROOM_INDEX)
+		return "memory for a larger index";
+	return limit == ROOM_WORKER ? "room in the index of a worker" : "memory for items";
+}
+
+const char *room_limit_option(enum room_limit limit)
+{
+	if (limit == ROOM_PROCESS || limit == ROOM_INDEX)
+		return "node.memory_max";
+	return limit == ROOM_WORKER ? "data.workers" : "storage.memory";
+}

@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Slots in order; large values by their keys. */
+#include "storage/snapshot/snapshot_scan.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "storage/large_value.h"
+#include "storage/partition_databases.h"
+#include "storage/shard_state.h"
+
+/* Slots passed by one call that finds few items. */
+#define SLOTS_MAX 16384u
+/* An attempt fails only if the value is replaced while its parts are looked up. Each part takes its writer a lookup, too, and a copy of 8 KB. */
+#define ATTEMPTS_MAX 1000u
+
+void snapshot_scan_open(struct snapshot_scan *scan, const struct shard *shard,
+			const struct partition *partition, struct reader *reader)
+{
+	*scan = (struct snapshot_scan){ .shard = shard, .partition = partition, .reader = reader };
+	partition_scan_open(partition, &scan->slots);
+}
+
+/* The owner may set other flags of the item meanwhile. */
+static bool is_large(const struct item *item)
+{
+	return item_flags(item) & ITEM_MANIFEST;
+}
+
+/* Of extended metadata, a snapshot keeps only the mark of a hash. An item that is stale or vacant
+ * would come back as a good one.
+ */
+static bool is_wanted(const struct item *item, const struct partition *partition, uint64_t now_ms)
+{
+	uint8_t flags = item_flags(item);
+
+	return !(flags & (ITEM_TOMBSTONE | ITEM_PART)) &&
+	       item->version > partition_flushed(partition) && !partition_hides(partition, item) &&
+	       !item_is_expired(item, now_ms) &&
+	       !(item_xmeta(item).marks & (XMETA_STALE | XMETA_VACANT));
+}
+
+static struct snapshot_record record_of(const struct item *item)
+{
+	return (struct snapshot_record){
+		.version = item->version,
+		.expires_at_ms = item_expires_at_ms(item),
+		.client_flags = item_client_flags(item),
+		.value_size = item_value_size(item),
+		.key = item_key(item),
+		.key_size = item->key_size,
+		.is_hash = item_is_hash(item),
+	};
+}
+
+size_t snapshot_scan_write_small(uint8_t *bytes, const struct item *item)
+{
+	const struct snapshot_record record = record_of(item);
+
+	memcpy(snapshot_record_write(bytes, &record), item_value(item), record.value_size);
+	return snapshot_record_size(&record);
+}
+
+static void note_large(struct snapshot_scan *scan, const struct item *item)
+{
+	struct snapshot_key *key = &scan->large[scan->large_count++];
+
+	key->size = item->key_size;
+	memcpy(key->bytes, item_key(item), item->key_size);
+}
+
+static void prefetch(const struct item *const *items, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++) {
+		__builtin_prefetch(items[i]);
+		__builtin_prefetch((const uint8_t *)items[i] + 64);
+	}
+}
+
+/* As many slots as have room, however large their items are. */
+static uint32_t group_size(size_t room)
+{
+	size_t items = room / SNAPSHOT_SMALL_SIZE_MAX;
+
+	return items < SNAPSHOT_SCAN_GROUP ? (uint32_t)items : SNAPSHOT_SCAN_GROUP;
+}
+
+static size_t scan_group(struct snapshot_scan *scan, uint64_t now_ms, uint8_t *bytes,
+			 uint32_t group, uint32_t *written)
+{
+	const struct item *items[SNAPSHOT_SCAN_GROUP];
+	uint32_t count = partition_scan_next(scan->partition, &scan->slots, group, items, group);
+	size_t size = 0;
+
+	prefetch(items, count);
+	for (uint32_t i = 0; i < count; i++) {
+		if (!is_wanted(items[i], scan->partition, now_ms))
+			continue;
+		if (is_large(items[i])) {
+			note_large(scan, items[i]);
+			continue;
+		}
+		size += snapshot_scan_write_small(bytes + size, items[i]);
+		++*written;
+	}
+	return size;
+}
+
+size_t snapshot_scan_next(struct snapshot_scan *scan, uint64_t now_ms, uint8_t *bytes, size_t room,
+			  uint32_t *count)
+{
+	uint32_t first = scan->slots.next, written = 0;
+	size_t size = 0;
+
+	reader_online(scan->reader);
+	while (!partition_scan_is_done(&scan->slots) && scan->large_count == 0 &&
+	       scan->slots.next - first < SLOTS_MAX && group_size(room - size) > 0)
+		size += scan_group(scan, now_ms, bytes + size, group_size(room - size), &written);
+	reader_offline(scan->reader);
+	scan->items += written;
+	*count += written;
+	return size;
+}
+
+/* ---- large values ---- */
+
+static const struct item *find(const struct snapshot_scan *scan, const struct snapshot_key *key)
+{
+	struct shard_batch batch = { .count = 1 };
+
+	batch.keys[0] = (struct key_ref){
+		.digest = key_digest(scan->shard->secret, key->bytes, key->size),
+		.bytes = key->bytes,
+		.size = key->size,
+		.partition = (uint16_t)partition_number(scan->partition),
+	};
+	shard_lookup(scan->shard, &batch);
+	return batch.items[0];
+}
+
+/* The parts are found first, which is quick; then they stay while they are copied, whatever is written. False: one is gone. */
+static bool read_value(const struct snapshot_scan *scan, const struct item *item, uint8_t *value)
+{
+	struct item *parts[LARGE_PARTS_MAX];
+	struct large_manifest manifest;
+	struct large_range all = { 0 };
+
+	if (!is_large(item)) {
+		memcpy(value, item_value(item), item_value_size(item));
+		return true;
+	}
+	manifest = large_manifest_of(item);
+	all.size = manifest.size;
+	if (large_part_count(&manifest) > LARGE_PARTS_MAX) /* laid out by another release */
+		return large_value_read(scan->shard, scan->partition, &manifest, all, value);
+	return large_parts_find(scan->shard, scan->partition, &manifest, parts) &&
+	       large_parts_copy(&manifest, parts, all, value);
+}
+
+/* What the key has now. 0: nothing; -EAGAIN: it was replaced meanwhile; -ENODATA: it lacks a part. */
+static int64_t write_present(const struct snapshot_scan *scan, const struct snapshot_key *key,
+			     uint64_t now_ms, size_t offset, struct snapshot_buffer *buffer)
+{
+	const struct item *item = find(scan, key);
+	struct snapshot_record record;
+	size_t size;
+
+	if (!item || !is_wanted(item, scan->partition, now_ms))
+		return 0;
+	record = record_of(item);
+	if (is_large(item))
+		record.value_size = large_manifest_of(item).size;
+	size = snapshot_record_size(&record);
+	if (!snapshot_buffer_hold(buffer, offset + size + 8))
+		return -ENOMEM;
+	if (read_value(scan, item, snapshot_record_write(buffer->bytes + offset, &record)))
+		return (int64_t)size;
+	/* a write replaces the manifest before it removes the parts, and a flush is announced before its sweep */
+	__atomic_thread_fence(__ATOMIC_ACQUIRE);
+	return find(scan, key) == item && is_wanted(item, scan->partition, now_ms) ? -ENODATA
+										   : -EAGAIN;
+}
+
+int64_t snapshot_scan_large(struct snapshot_scan *scan, uint64_t now_ms, size_t offset,
+			    struct snapshot_buffer *buffer)
+{
+	const struct snapshot_key *key = &scan->large[--scan->large_count];
+	int64_t size = -EAGAIN;
+
+	for (uint32_t i = 0; i < ATTEMPTS_MAX && size == -EAGAIN; i++) {
+		reader_online(scan->reader);
+		size = write_present(scan, key, now_ms, offset, buffer);
+		reader_offline(scan->reader);
+	}
+	if (size == -ENODATA) {
+		scan->missed++;
+		return 0;
+	}
+	scan->items += size > 0;
+	return size;
+}

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The bypass takes the node's datagrams from a veth, and no other frame. The test has a network namespace of its own. */
+#include <net/if.h>
+#include <poll.h>
+#include <sched.h>
+#include <spawn.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "dataplane/net/packet/packet_build.h"
+#include "dataplane/net/port.h"
+#include "dataplane/net/socket/port_hops.h"
+#include "dataplane/net/port_wake.h"
+#include "tests/unit/unit.h"
+
+#define NODE 0x0a4d0002u
+#define CLIENT 0x0a4d0001u
+#define UDP_PORT 7700u
+#define RING_SIZE 64u
+#define WAIT_MS 60000
+
+static bool has_network;
+
+struct scene {
+	struct port *port;
+	struct port_socket wire; /* sends from the other end of the veth */
+};
+
+static bool shell(char *commands)
+{
+	char *arguments[] = { "sh", "-ec", commands, NULL };
+	int status = 1;
+	pid_t child;
+
+	return posix_spawnp(&child, "sh", NULL, NULL, arguments, environ) == 0 &&
+	       waitpid(child, &status, 0) == child && status == 0;
+}
+
+static bool open_scene(struct scene *scene)
+{
+	const struct port_options options = { .kind = PORT_SOCKET,
+					      .bypass = PORT_BYPASS_NATIVE,
+					      .device = "node",
+					      .ipv4 = NODE,
+					      .ring_size = RING_SIZE };
+	const struct port_needs needs = {
+		.name = "by", .queues = 2, .udp_port_base = UDP_PORT, .mbufs_held = 256
+	};
+	char error[512] = "";
+	int result = has_network ? port_open(&scene->port, &options, &needs, error, sizeof(error))
+				 : -EPERM;
+
+	if (result == -EPERM || result == -ENOSYS || result == -EAFNOSUPPORT ||
+	    result == -ENOBUFS) {
+		unit_skip("needs root and a kernel with AF_XDP");
+		return false;
+	}
+	fputs(error, stdout);
+	CU_ASSERT_EQUAL_FATAL(result, 0);
+	CU_ASSERT_EQUAL_FATAL(port_socket_open(&scene->wire, if_nametoindex("wire"), 1u << 20), 0);
+	return true;
+}
+
+static void close_scene(struct scene *scene)
+{
+	port_socket_close(&scene->wire);
+	port_close(scene->port);
+}
+
+/* Sends a datagram for the node in which the byte at 'offset' is replaced. */
+static void send_with(struct scene *scene, uint32_t offset, uint8_t byte)
+{
+	struct packet_flow flow = { .source_mac = { 2, 0, 0, 0, 0, 1 },
+				    .source_ipv4 = CLIENT,
+				    .destination_ipv4 = NODE,
+				    .source_port = 9,
+				    .destination_port = UDP_PORT };
+	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(scene->port->pool);
+	uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
+
+	memcpy(flow.destination_mac, scene->port->mac, PACKET_MAC_SIZE);
+	frame[PACKET_AT_UDP_PAYLOAD] = 0;
+	mbuf->data_len = (uint16_t)packet_build_udp(frame, &flow, 1, UDP_CHECKSUM_ABSENT);
+	frame[offset] = byte;
+	CU_ASSERT_EQUAL(port_socket_transmit(&scene->wire, &mbuf, 1), 1);
+}
+
+/* A marked datagram follows the changed one, so the test knows when both have been judged. */
+static bool takes(struct scene *scene, uint32_t offset, uint8_t byte)
+{
+	struct pollfd wake = { .fd = port_wake_fd(scene->port, 0), .events = POLLIN };
+	uint64_t before = port_bypass_counts(scene->port->bypass).xdp_received;
+	bool has_mark = false;
+	struct rte_mbuf *mbuf;
+
+	send_with(scene, offset, byte);
+	send_with(scene, PACKET_AT_UDP_PAYLOAD, 1);
+	while (!has_mark) {
+		CU_ASSERT_EQUAL_FATAL(poll(&wake, 1, WAIT_MS), 1);
+		if (port_receive(scene->port, 0, &mbuf, 1) == 0)
+			continue;
+		has_mark = rte_pktmbuf_mtod(mbuf, uint8_t *)[PACKET_AT_UDP_PAYLOAD] == 1;
+		rte_pktmbuf_free(mbuf);
+	}
+	return port_bypass_counts(scene->port->bypass).xdp_received == before + 2;
+}
+
+static void only_the_nodes_datagrams_are_taken(void)
+{
+	struct scene scene;
+
+	if (!open_scene(&scene))
+		return;
+	for (uint32_t i = 0; i < 2 * RING_SIZE; i++)
+		CU_ASSERT_TRUE(
+			takes(&scene, PACKET_AT_UDP_DESTINATION + 1, (uint8_t)(UDP_PORT + i % 2)));
+	CU_ASSERT_FALSE(takes(&scene, PACKET_AT_UDP_DESTINATION + 1, (uint8_t)(UDP_PORT + 2)));
+	CU_ASSERT_FALSE(takes(&scene, PACKET_AT_UDP_DESTINATION + 1, (uint8_t)(UDP_PORT - 1)));
+	CU_ASSERT_FALSE(takes(&scene, PACKET_AT_DESTINATION_MAC + 5, scene.port->mac[5] ^ 1));
+	CU_ASSERT_FALSE(takes(&scene, PACKET_AT_ETHERTYPE + 1, 6));
+	CU_ASSERT_FALSE(takes(&scene, PACKET_AT_IPV4_VERSION, 0x46));
+	CU_ASSERT_FALSE(takes(&scene, PACKET_AT_IPV4_PROTOCOL, 6));
+	CU_ASSERT_FALSE(takes(&scene, PACKET_AT_IPV4_FRAGMENT, 0x20));
+	CU_ASSERT_FALSE(takes(&scene, PACKET_AT_IPV4_FRAGMENT + 1, 1));
+	CU_ASSERT_FALSE(takes(&scene, PACKET_AT_IPV4_DESTINATION + 3, 3));
+	close_scene(&scene);
+}
+
+static void the_hosts_own_addresses_are_not_believed_from_outside(void)
+{
+	struct scene scene;
+
+	if (!open_scene(&scene))
+		return;
+	CU_ASSERT_TRUE(takes(&scene, PACKET_AT_IPV4_SOURCE, 223));
+	CU_ASSERT_FALSE(takes(&scene, PACKET_AT_IPV4_SOURCE, 224));
+	CU_ASSERT_FALSE(takes(&scene, PACKET_AT_IPV4_SOURCE, 127));
+	CU_ASSERT_FALSE(takes(&scene, PACKET_AT_IPV4_SOURCE, 0));
+	CU_ASSERT_FALSE(takes(&scene, PACKET_AT_IPV4_SOURCE + 3, (uint8_t)NODE));
+	close_scene(&scene);
+}
+
+static void a_full_ring_is_counted(void)
+{
+	struct scene scene;
+
+	if (!open_scene(&scene))
+		return;
+	for (uint32_t i = 0; i < RING_SIZE + 5; i++)
+		send_with(&scene, PACKET_AT_UDP_PAYLOAD, 0);
+	for (int ms = 0; ms < WAIT_MS && port_rx_missed(scene.port) < 5; ms++)
+		usleep(1000);
+	CU_ASSERT_EQUAL(port_rx_missed(scene.port), 5);
+	close_scene(&scene);
+}
+
+static uint64_t hop_by(uint32_t interface, uint32_t ipv4)
+{
+	struct neighbor neighbor = { .ipv4 = ipv4 };
+	struct neighbor *all[] = { &neighbor };
+
+	port_hops_learn(interface, NODE, all, 1, 1);
+	return neighbor.mac;
+}
+
+static uint64_t hop_to(uint32_t ipv4)
+{
+	return hop_by(if_nametoindex("node"), ipv4);
+}
+
+static void next_hops_are_the_kernels(void)
+{
+	const uint64_t through_kernel = 0x024700000001;
+
+	if (!has_network) {
+		unit_skip("needs root");
+		return;
+	}
+	CU_ASSERT_TRUE_FATAL(shell("ip neighbour add 10.77.0.5 lladdr 02:00:00:00:00:05 dev node\n"
+				   "ip route add 10.1.0.0/16 via 10.77.0.5\n"
+				   "ip route add 10.2.0.0/16 via 10.77.0.5 dev wire onlink"));
+	CU_ASSERT_EQUAL(hop_to(0x0a4d0005), 0x020000000005);
+	CU_ASSERT_EQUAL(hop_to(0x0a010009), 0x020000000005);
+	CU_ASSERT_EQUAL(hop_to(0x0a020009), through_kernel);
+	CU_ASSERT_EQUAL(hop_to(0x0a4d0006), through_kernel);
+	CU_ASSERT_EQUAL(hop_to(NODE), through_kernel);
+	CU_ASSERT_EQUAL(hop_by(0, 0x0a4d0005), through_kernel);
+	CU_ASSERT_EQUAL(hop_by(1000, 0x0a4d0005), through_kernel); /* that interface is gone */
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(only_the_nodes_datagrams_are_taken),
+		UNIT_TEST(the_hosts_own_addresses_are_not_believed_from_outside),
+		UNIT_TEST(a_full_ring_is_counted),
+		UNIT_TEST(next_hops_are_the_kernels),
+		{ NULL, NULL },
+	};
+
+	has_network = unshare(CLONE_NEWNET) == 0 &&
+		      shell("ip link add node type veth peer name wire\n"
+			    "for name in lo node wire; do ip link set $name up; done\n"
+			    "ip address add 10.77.0.2/24 dev node");
+	unit_eal_init();
+	return unit_run("port_bypass", tests);
+}
