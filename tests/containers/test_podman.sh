@@ -35,10 +35,10 @@ stop_container() {
 	expect_equal "exit code" "$(podman inspect --format '{{.State.ExitCode}}' "$1")" 0
 }
 
-# run_readme PATTERN: runs the line of README.md's section about containers that begins so.
-run_readme() {
+# run_guide PATTERN: runs the line under "In a container" in docs/containers.md that begins so.
+run_guide() {
 	local line
-	line=$(sed -n '/^## In a container/,/^## /s/^    //p' "$TOP/README.md" | sed -z 's/\\\n//g' | grep "^$1") || fail "README.md has no '$1'"
+	line=$(sed -n '/^## In a container/,/^## /s/^    //p' "$TOP/docs/containers.md" | sed -z 's/\\\n//g' | grep "^$1") || fail "docs/containers.md has no '$1'"
 	bash -e -c "$line"
 }
 
@@ -49,14 +49,14 @@ expect_the_page() {
 		"$("${get[@]}" "$url/") $("${get[@]}" "$url/v1/overview") $("${get[@]}" --oauth2-bearer "$2" "$url/v1/overview")" "200 401 200"
 }
 
-test_the_image_serves_as_the_readme_says() {
+test_the_image_serves_as_the_guide_says() {
 	local port token
 	containers_begin
-	token=$(run_readme 'podman run --rm')
-	run_readme 'podman run --detach' >/dev/null
+	token=$(run_guide 'podman run --rm')
+	run_guide 'podman run --detach' >/dev/null
 	wait_for_health godwit
-	expect_equal "Redis' port" "$(run_readme redis-cli)" OK
-	expect_equal "godwitctl" "$(run_readme 'podman exec')" hello
+	expect_equal "Redis' port" "$(run_guide redis-cli)" OK
+	expect_equal "godwitctl" "$(run_guide 'podman exec')" hello
 	expect_a_lock 127.0.0.1:26380
 	expect_the_page 27780 "$token"
 	ledger_start redis=127.0.0.1:26380 memcached=127.0.0.1:21211
@@ -81,7 +81,7 @@ test_any_user_keeps_items_on_a_volume_with_a_read_only_root() {
 	"${run[@]}" >/dev/null
 	wait_for_health one
 	expect_no_loss
-	# A UDP socket that outlives the container would be stuck with podman's old NAT entry, as docs/containers.md says.
+	# A UDP socket that outlives the container would be stuck with podman's old NAT entry, as docs/reference/chart.md says.
 	ledger_start godwit=127.0.0.1:7700
 	expect_no_loss
 
