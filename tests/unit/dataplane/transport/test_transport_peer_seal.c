@@ -292,7 +292,7 @@ static void the_largest_datagrams_fit_the_mtu(void)
 	finish();
 }
 
-/* The key is made here as docs/internals/protocol.md says, without the code under test. */
+/* The key is made here as crypto_peer_keys.h says, without the code under test. */
 static void a_sealed_forward_has_the_documented_bytes(void)
 {
 	uint8_t info[18 + 2 * 24] = "godwit node seal 1";
