@@ -29,10 +29,7 @@ static void check_links(struct findings *f, enum peer_symptom symptom, const boo
 				continue;
 			ends[0] = a->node.name;
 			ends[1] = b->node.name;
-			words = sickness_words(
-				symptom,
-				node_ids_has(&a->node.health.dead_flows, b->node.id) ||
-					node_ids_has(&b->node.health.dead_flows, a->node.id));
+			words = sickness_words(symptom, sickness_is_flow_dead(&a->node, &b->node));
 		}
 	}
 	if (count > 1)

@@ -123,12 +123,16 @@ static bool yields_link(const struct cluster *cluster, const struct node *other)
 	       count_paths(cluster, other, HARMFUL) == 1;
 }
 
+bool sickness_is_flow_dead(const struct node *a, const struct node *b)
+{
+	return node_ids_has(&a->health.dead_flows, b->id) ||
+	       node_ids_has(&b->health.dead_flows, a->id);
+}
+
 static bool has_dead_flow(const struct cluster *cluster, const struct node *node,
 			  const struct member *member)
 {
-	return member_may_run(cluster, member) &&
-	       (node_ids_has(&node->health.dead_flows, member->node.id) ||
-		node_ids_has(&member->node.health.dead_flows, node->id));
+	return member_may_run(cluster, member) && sickness_is_flow_dead(node, &member->node);
 }
 
 uint32_t sickness_dead_flows(const struct cluster *cluster, const struct node *node)

@@ -55,4 +55,7 @@ uint32_t sickness_dead_flows(const struct cluster *cluster, const struct node *n
 /* 'symptom' is a result of sickness_of() or nodes_symptom(), and not PEER_SOUND. */
 const struct sickness_words *sickness_words(enum peer_symptom symptom, bool is_flow_dead);
 
+/* Whether either node reports a dead flow between the two. */
+bool sickness_is_flow_dead(const struct node *a, const struct node *b);
+
 #endif

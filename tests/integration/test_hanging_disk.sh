@@ -61,6 +61,7 @@ test_a_stop_that_runs_out_of_time_is_foreseen_and_stalls_nobody() {
 	! node_is_gone c || fail "c has not waited for its disk"
 	rm "$WORK/hangs"
 	wait_until 20 logged c 'wrote its copies'
+	logged c 'stops before the hand-over is complete' || fail "c has not said that its time was over"
 }
 
 run_tests

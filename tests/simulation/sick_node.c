@@ -59,7 +59,7 @@ static uint64_t digest_entries(const struct sim *sim)
 		const struct partition_entry *entry =
 			cluster_entry(sim->servers[0].node->cluster, p);
 
-		digest = prng_digest(digest, (uint64_t)entry->epoch << 32 | entry->change);
+		digest = prng_digest(digest, partition_entry_number(entry));
 	}
 	return digest;
 }

@@ -384,6 +384,12 @@ static bool is_stream_closed(const struct replica_manager *manager, const struct
 	return ignored_ms != 0 && manager->now_ms < ignored_ms + MANAGER_LEASE_MS;
 }
 
+/* Whether the owner at the entry's epoch is known to have begun to serve. */
+static bool has_owner_served(const struct replica *replica)
+{
+	return replica->held.has_peer_served && replica->entry.epoch <= replica->held.first.epoch;
+}
+
 /* A hand-over to this node is due, or the next owner has not begun to serve. Its stream may carry
  * other partitions meanwhile, so it is never quiet.
  */
@@ -391,7 +397,7 @@ static bool expects_new_owner(const struct replica *replica)
 {
 	if (replica->taking.job != 0 && replica->entry.epoch != 0)
 		return true;
-	return !replica->held.has_peer_served || replica->entry.epoch > replica->held.first.epoch;
+	return !has_owner_served(replica);
 }
 
 /* This node could win a claim and end before it serves. The snapshot of the stopped owner would then count as outdated, and as a loss. */
@@ -629,14 +635,11 @@ static void remind_peer(struct replica_manager *manager, struct replica *replica
 			    held->number);
 	else
 		manager_tell(manager, held->peer.instance.id,
-			     &(struct copy_note){ .kind = COPY_NOTE_HOLDING,
-						  .partition = replica->partition,
-						  .copy = held->number,
-						  .epoch = held->has_peer_served &&
-									   replica->entry.epoch <=
-										   held->first.epoch
-								   ? 0
-								   : held->first.epoch });
+			     &(struct copy_note){
+				     .kind = COPY_NOTE_HOLDING,
+				     .partition = replica->partition,
+				     .copy = held->number,
+				     .epoch = has_owner_served(replica) ? 0 : held->first.epoch });
 }
 
 void backup_step(struct replica_manager *manager, struct replica *replica)
