@@ -116,7 +116,7 @@ static const char *advice(int error)
 	case EAFNOSUPPORT:
 		return "set one of this host's addresses ('ip address' lists them) in";
 	case EACCES:
-		return "set a port above 1023, or a folder that this user may write to, in";
+		return "set a port above 1023, or a directory that this user may write to, in";
 	default:
 		return "check";
 	}

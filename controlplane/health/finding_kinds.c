@@ -20,8 +20,8 @@ static const struct finding_kind {
 	{ "certificate_early", "problem", "The node's certificate is not valid yet.",
 	  "Check the machine's clock." },
 	{ "certificate_expires", "varies",
-	  "A certificate or an authority expires within 30 days. It is a problem once the "
-	  "node's certificate, one in its chain, or an authority of `tls.client_ca_file` has "
+	  "A certificate or a CA expires within 30 days. It is a problem once the "
+	  "node's certificate, one in its chain, or a CA of `tls.client_ca_file` has "
 	  "expired, and the file has no valid one of that name.",
 	  "Renew it. The node needs no restart." },
 	{ "certificate_lacks_host", "notice",
@@ -33,7 +33,7 @@ static const struct finding_kind {
 	  "Replace it, or add its CA to `--ca-file` and to all clients." },
 	{ "clock_differs", "notice",
 	  "A machine's clock differs from the time that most members have.",
-	  "Synchronize it. Items keep their times to live." },
+	  "Synchronize it. Items keep their TTLs." },
 	{ "clock_jumped", "advice",
 	  "A machine has counted too much or too little time, and the cluster has not followed "
 	  "it.",
@@ -174,7 +174,7 @@ static const struct finding_kind {
 	{ "port_down", "problem", "A member's data port has no link.",
 	  "Check its cable, or set its interface up. Its log has the reason." },
 	{ "port_open", "advice",
-	  "A port needs no login. This appears only on a terminal or with `--wide`.",
+	  "A port needs no authentication. This appears only on a terminal or with `--wide`.",
 	  "Set `users.file`, and `data.clear: refuse`." },
 	{ "ports_unknown", "notice", "A member has not told of its ports and certificates.",
 	  "See that it runs, or try a longer `--timeout`." },

@@ -18,13 +18,13 @@ static inline const char *snapshot_remedy(int error)
 		return "make room on the disk";
 	case EACCES:
 	case EPERM:
-		return "let the node's user write to the folder with chown or chmod";
+		return "let the node's user write to the directory with chown or chmod";
 	case EROFS:
-		return "mount the disk for writing, or name the folder in the unit's "
+		return "mount the disk for writing, or name the directory in the unit's "
 		       "ReadWritePaths=";
 	case ENOENT:
 	case ENOTDIR:
-		return "create the folder again";
+		return "create the directory again";
 	case EFBIG:
 		return "raise the node's limit of file size";
 	case ENOMEM:
@@ -33,7 +33,7 @@ static inline const char *snapshot_remedy(int error)
 	case ENFILE:
 		return "raise the node's limits of memory, threads and open files";
 	default:
-		return "check the disk, and that no other program uses the folder";
+		return "check the disk, and that no other program uses the directory";
 	}
 }
 

@@ -516,7 +516,7 @@ static void fail(struct snapshot_scheduler *scheduler, int error)
 	snapshot_watch_saved(&scheduler->watch, false);
 	if (error == -ESTALE && scheduler->repeats++ < REPEATS_MAX) {
 		log_warning(scheduler->options.log, "snapshot",
-			    "the folder was changed during the save, so this node saves again",
+			    "the directory was changed during the save, so this node saves again",
 			    "path=\"%s\"", scheduler->path);
 		scheduler->is_ordered = true;
 		return;

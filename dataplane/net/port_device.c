@@ -153,13 +153,13 @@ static int try_socket(const struct describe *d, const struct sockaddr_un *addres
 		unlink(address->sun_path);
 	else if (errno == ENOENT || errno == ENOTDIR)
 		result = failure_set(d->failure, -errno,
-				     "cannot create memif socket %s: there is no such folder; "
+				     "cannot create memif socket %s: there is no such directory; "
 				     "create it or choose another path",
 				     address->sun_path);
 	else
 		result = failure_set(d->failure, -errno,
 				     "cannot create memif socket %s (%s): choose a path in a "
-				     "folder this user may write to",
+				     "directory this user may write to",
 				     address->sun_path, strerror(errno));
 	close(fd);
 	return result;

@@ -11,7 +11,7 @@ from benchmark.process import Failed
 TEXT = "#7d8590"
 COLOURS = ("#2f81f7", "#db6d28", "#3fa55d", "#a371f7", "#d1458f", "#b08800")
 # Beside Valkey, the names in the results would read like those of other servers.
-LEGEND = {"Redis' port, owner": "Godwit, cluster clients", "Redis' port": "Godwit, plain clients",
+LEGEND = {"Redis' port, owner": "Godwit, cluster clients", "Redis' port": "Godwit, standalone clients",
           "memcached's port": "Godwit as memcached"}
 # Readers of results.json know Valkey's costs by this name too.
 VALKEY_ALIAS = "Valkey, encrypted"

@@ -37,7 +37,7 @@ ROWS: dict[str, Row] = {
     "GET of 500 KB": {"size": 500_000},
     "SET of 500 KB": {"size": 500_000, "writes": 100},
 }
-HEADINGS = "nodes", "workers", "request", "Valkey, µs", "cluster clients", "plain clients"
+HEADINGS = "nodes", "workers", "request", "Valkey, µs", "cluster clients", "standalone clients"
 
 
 def take_turns(run: Run, loads: Mapping[str, contextlib.AbstractContextManager[Turn]]) -> dict[str, list[float]]:
@@ -94,7 +94,7 @@ def measure_rows(run: Run, ours: System, theirs: System) -> dict[str, Any]:
 
 def show_summary(shapes: Mapping[str, Any]) -> None:
     """Prints the clusters side by side, for the manual."""
-    print("\nEach cell has the ratio with cluster clients, and then with plain ones.\n")
+    print("\nEach cell has the ratio with cluster clients, and then with standalone ones.\n")
     show_markdown("request", *shapes)
     show_markdown(*["---"] * (1 + len(shapes)))
     for name, row in ROWS.items():

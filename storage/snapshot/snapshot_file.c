@@ -110,18 +110,19 @@ static int check_target(const char *path, char *problem)
 	struct stat about;
 
 	if (path[0] == '\0' || path[strlen(path) - 1] == '/')
-		return tell(problem, -EISDIR, "expected the path of a file, not of a folder");
+		return tell(problem, -EISDIR, "expected the path of a file, not of a directory");
 	if (stat(path, &about) != 0)
 		return 0;
 	if (S_ISDIR(about.st_mode))
-		return tell(problem, -EISDIR, "%.100s is a folder: add the name of a file", path);
+		return tell(problem, -EISDIR, "%.100s is a directory: add the name of a file",
+			    path);
 	if (!S_ISREG(about.st_mode))
 		return tell(problem, -EINVAL, "%.100s is no regular file: choose another path",
 			    path);
 	if (is_mount(path))
 		return tell(problem, -EBUSY,
 			    "%.100s is mounted by itself, so that it cannot be replaced: mount its "
-			    "folder instead",
+			    "directory instead",
 			    path);
 	return 0;
 }
@@ -133,13 +134,13 @@ static int check_folder(const char *path, char *problem)
 
 	folder_of(folder, path);
 	if (stat(folder, &about) != 0 && errno == ENOENT)
-		return tell(problem, -ENOENT, "the folder %.100s does not exist: create it",
+		return tell(problem, -ENOENT, "the directory %.100s does not exist: create it",
 			    folder);
 	if (eaccess(folder, W_OK | X_OK) != 0)
-		return tell(problem, -errno, "cannot write to the folder %.100s: %s. %s", folder,
+		return tell(problem, -errno, "cannot write to the directory %.100s: %s. %s", folder,
 			    strerror(errno),
 			    errno == EACCES ? "Let the node's user write to it, with chown or chmod"
-					    : "Make it writable, or choose another folder");
+					    : "Make it writable, or choose another directory");
 	return 0;
 }
 

@@ -22,7 +22,7 @@ struct snapshot_file;
 #define SNAPSHOT_FILE_PROBLEM_SIZE 256u
 
 /* Opens the place 'path' and removes what an earlier process left unfinished. A symbolic link stays, and its target is written. 0, or -errno and a sentence
- * in 'problem' that begins in its middle: "the folder /srv/x does not exist: create it".
+ * in 'problem' that begins in its middle: "the directory /srv/x does not exist: create it".
  */
 int snapshot_file_open(struct snapshot_file **file, const char *path, char *problem);
 /* Accepts NULL. What was not finished is removed. */

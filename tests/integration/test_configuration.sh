@@ -194,7 +194,7 @@ test_a_memif_socket_in_use_is_named() {
 
 test_a_memif_socket_without_its_folder_is_named() {
 	net_create a
-	refused 1 "cannot create memif socket $WORK/none/m.sock: there is no such folder" \
+	refused 1 "cannot create memif socket $WORK/none/m.sock: there is no such directory" \
 		--set data.port.kind=memif --set "data.port.device=$WORK/none/m.sock"
 	chmod 755 "$WORK"
 	cp "$GODWITD" "$WORK/godwitd"
@@ -202,7 +202,7 @@ test_a_memif_socket_without_its_folder_is_named() {
 		"$WORK/godwitd" "${NODE_DEFAULTS[@]}" --set data.port.kind=memif \
 		--set "data.port.device=$WORK/m.sock")" 1
 	expect_match "message" "$(cat "$WORK/output")" \
-		'cannot create memif socket .* \(Permission denied\): choose a path in a folder this user may write to'
+		'cannot create memif socket .* \(Permission denied\): choose a path in a directory this user may write to'
 }
 
 test_a_missing_privilege_is_named() {

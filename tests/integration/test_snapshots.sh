@@ -412,7 +412,7 @@ test_check_config_has_doubts_when_rights_are_missing() {
 	chmod 755 "$WORK"
 	install -d "$WORK/state"
 	expect_match "root's folder" "$(last_line_of_check "${user[@]}")" '^the node may not start[^0-9]*$'
-	expect_match "advice" "$(cat "$WORK/output")" 'cannot write to the folder.*chown'
+	expect_match "advice" "$(cat "$WORK/output")" 'cannot write to the directory.*chown'
 	chown 65534 "$WORK/state"
 	install -m 600 "$TOP/tests/integration/snapshots/772d6b6-alone.snapshot" "$WORK/state/snapshot"
 	expect_match "root's file" "$(last_line_of_check "${user[@]}")" '^the node may not start[^0-9]*$'

@@ -162,9 +162,9 @@ static void judge_certificates(json_t *findings, const struct security_facts *fa
 
 	judge_expiry(
 		findings, options->tls_certificate_file, facts->expiry_s, facts->now_s,
-		"renew it, for example by godwitctl secure init with the folder of its ca.key");
+		"renew it, for example by godwitctl secure init with the directory of its ca.key");
 	judge_expiry(findings, options->tls_client_ca_file, facts->authority_expiry_s, facts->now_s,
-		     "move its clients to a new authority, and remove it");
+		     "move its clients to a new CA, and remove it");
 	if (facts->begin_s <= facts->now_s)
 		return;
 	add(findings, "certificate_early",

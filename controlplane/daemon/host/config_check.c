@@ -210,7 +210,7 @@ static int check_snapshot_owner(const char *path, char *error)
 	    ((file.st_mode & S_IRGRP) && file.st_gid == folder.st_gid))
 		return 0;
 	snprintf(error, ERROR_SIZE,
-		 "%.160s has another owner than its folder. If the node runs as user %u, give "
+		 "%.160s has another owner than its directory. If the node runs as user %u, give "
 		 "the file to that user with chown",
 		 path, (unsigned)folder.st_uid);
 	return -EACCES;

@@ -183,7 +183,7 @@ static void check_path(struct check *check, const char *key, const char *path, i
 	if (is_denied(path, mode) && !will_be_given(path)) {
 		options_mistake(check->options, check->errors, key,
 				"the service's user %s cannot %s %s: give it to that user with "
-				"chown, and let the user enter the folders above it",
+				"chown, and let the user enter the directories above it",
 				check->service.user, mode & W_OK ? "write to" : "read", path);
 		check->mistakes++;
 	}

@@ -27,7 +27,7 @@ resources: {}
 # Threads that serve clients.
 workers: 1
 
-# Port 7379 for Redis' cluster clients, which send each command to its key's owner.
+# Port 7379 for Redis cluster clients, which send each command to its key's owner.
 clusterClients:
   # Choose this at the installation: it decides how keys are placed, which no upgrade can change.
   enabled: false
@@ -65,14 +65,14 @@ users:
   accounts: {}
 
 tls:
-  # The ports for Redis' clients, memcached's clients and HTTP speak TLS, and nothing else.
+  # The ports for Redis clients, memcached clients and HTTP speak TLS, and nothing else.
   enabled: false
   # A Secret with `tls.crt`, `tls.key` and `ca.crt`, as cert-manager makes it. The certificate has to name serverName, and the
-  # Services that clients use. Without one, the chart generates an authority and a certificate for ten years.
+  # Services that clients use. Without one, the chart generates a CA and a certificate for ten years.
   existingSecret: ""
   # A name in that certificate, for godwitctl in the pods and for Prometheus. By default they expect `localhost` and the Service.
   serverName: ""
-  # That Secret needs no `ca.crt`, because systems trust its authority, such as Let's Encrypt.
+  # That Secret needs no `ca.crt`, because systems trust its CA, such as Let's Encrypt.
   publicAuthority: false
   # For the names in a generated certificate.
   clusterDomain: cluster.local
