@@ -160,6 +160,9 @@ static uint64_t version_of(const struct snapshot_scheduler *scheduler, uint32_t 
 	return partition_version(dataplane_partition(scheduler->options.dataplane, partition));
 }
 
+/* The file notes the new epoch before the node takes a partition back. Otherwise it would look
+ * stale after a second crash.
+ */
 static struct snapshot_tenure find_tenure(const struct snapshot_scheduler *scheduler, uint32_t p)
 {
 	const struct snapshot_partition *row = snapshot_restore_row(scheduler->options.restore, p);

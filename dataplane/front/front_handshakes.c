@@ -3,7 +3,8 @@
  * handshake ends by its deadline. A connection moves between threads by being added to the other's
  * epoll, which reports at once that it is writable.
  *
- * It has a thread of its own, godwit-tls.
+ * It has a thread of its own, godwit-tls. In a thread of tcp.threads, a handshake would stall that
+ * thread's clients.
  */
 #include "dataplane/front/front.h"
 

@@ -178,6 +178,9 @@ struct rte_eth_txconf port_plan_tx_conf(const struct rte_eth_dev_info *info, uin
 	const uint32_t size = RTE_MIN(places, facts_of(info)->lazy_ring_size);
 	struct rte_eth_txconf conf = info->default_txconf;
 
+	/* By default, virtio frees sent buffers only when its ring is full. By then they have left
+	 * the CPU's cache.
+	 */
 	if (size > SENT_BUFFERS_MAX)
 		conf.tx_free_thresh = (uint16_t)(size - SENT_BUFFERS_MAX);
 	return conf;

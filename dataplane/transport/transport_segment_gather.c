@@ -114,6 +114,7 @@ static void count_sent(struct core *core, const struct port_series *message)
 		       message->size + segments * PACKET_HEADERS_SIZE);
 }
 
+/* Only the datagrams of one turn are gathered, because waiting longer gains nothing. */
 uint32_t segment_gather_send(struct core *core, struct segment_batch *batch)
 {
 	const uint32_t sent = port_datagrams_send_series(core->shared->port->datagrams,

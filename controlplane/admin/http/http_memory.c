@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Two sums and a line. */
+/* Keeps two sums and a queue. The memory rule of the TCP ports cannot serve here, because it runs
+ * on the workers and counts their operations.
+ */
 #include "controlplane/admin/http/http_memory.h"
 
 #include <assert.h>

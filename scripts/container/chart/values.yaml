@@ -116,7 +116,7 @@ disruptionBudget:
 
 # Whether pods must be on different hosts (required), or are where possible (preferred). `affinity` takes the place of this.
 separateHosts: preferred
-# What the copies of an item do not share, where possible: host, zone or none. Kubernetes tells a pod its zone from 1.35 on.
+# What the copies of an item do not share, where possible: host, zone or none. Kubernetes always tells a pod its host, but its zone only from 1.35 on.
 failureDomain: host
 
 # Further options of godwitd, as in docs/reference/configuration.md:
