@@ -367,6 +367,10 @@ static const struct option table[] = {
 	  .value_default = "off",
 	  .words = { { "off", false }, { "on", true } },
 	  .help = "Whether the error of an `EXEC` begins with `-1` for clients that send a transaction command by command. php-redis 5 hangs without that." },
+	{ .key = "resp.mark_missing_types", FIELD(OPTION_WORD, resp_marks_missing_types),
+	  .value_default = "off",
+	  .words = { { "off", false }, { "on", true } },
+	  .help = "Whether a command that adds to a missing type, such as `SADD` or `ZADD`, gets the error `NOTYPE` in place of `ERR`. php-redis throws at the former, and only returns false at the latter." },
 
 	{ .key = "tcp.socket_mode", FIELD(OPTION_WORD, memcached_socket_mode),
 	  .value_default = "auto",
