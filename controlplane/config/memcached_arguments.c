@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "controlplane/util/pipe_copy.h"
+#include "controlplane/util/text_file.h"
 
 #define WORDS_SOURCE "--memcached"
 #define LINE_SIZE 1024u
@@ -354,6 +355,8 @@ static void read_line(struct translation *t, char *line)
 	int count = 1;
 
 	line[strcspn(line, "#")] = '\0';
+	if (text_file_is_pasted(line, strlen(line)))
+		tell(t, "warning", "", TEXT_FILE_PASTED);
 	for (word = strtok_r(line, " \t\r\n", &rest); word && count <= LINE_WORDS_MAX;
 	     word = strtok_r(NULL, " \t\r\n", &rest))
 		words[count++] = unquote(word);
@@ -367,13 +370,30 @@ static void read_line(struct translation *t, char *line)
 		read_words(t, count, words);
 }
 
+/* Like fgets(), but a CR also ends a line, with or without an LF. */
+static bool get_line(char line[LINE_SIZE], FILE *file)
+{
+	size_t size = 0;
+	int byte = 0;
+
+	while (byte != '\n' && size < LINE_SIZE - 1 && (byte = getc(file)) != EOF) {
+		if (byte == '\r' && (byte = getc(file)) != '\n') {
+			ungetc(byte, file);
+			byte = '\n';
+		}
+		line[size++] = (char)byte;
+	}
+	line[size] = '\0';
+	return size > 0;
+}
+
 static void read_file(struct translation *t, const char *path)
 {
 	FILE *file = pipe_copy_fopen(path);
 	char line[LINE_SIZE];
 
 	t->origin = (struct option_origin){ path, 0 };
-	while (file && fgets(line, sizeof(line), file)) {
+	while (file && get_line(line, file)) {
 		if (++t->origin.line > LINES_MAX || (!strchr(line, '\n') && !feof(file))) {
 			refuse(t, "the line or the file is too long, or no text",
 			       "is it the right file?");

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "controlplane/util/secret_file.h"
+#include "controlplane/util/text_file.h"
 
 static bool add_user(struct users *users, const struct secret_line *line)
 {
@@ -46,7 +47,7 @@ static const char *doubt_line(const struct secret_line *line)
 	if (*password == '$' && password < last &&
 	    (password[1] == '{' || memchr(password + 1, '$', (size_t)(last - password))))
 		return "a variable or a hash is taken as the password itself: write the password";
-	return NULL;
+	return text_file_is_pasted(line->text, line->size) ? TEXT_FILE_PASTED : NULL;
 }
 
 static int read_lines(struct users *users, const struct secret_file *file, const char *path,

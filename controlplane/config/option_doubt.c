@@ -5,6 +5,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "controlplane/util/text_file.h"
+
 #define DIGITS "0123456789"
 
 static bool is_one_of(const char *text, const char *const *words)
@@ -18,14 +20,7 @@ static bool is_one_of(const char *text, const char *const *words)
 
 bool option_doubt_is_pasted(const char *text)
 {
-	static const char *const characters[] = { "\u00a0", "\u200b", "\u202f", "\ufeff",
-						  "\u2018", "\u201c", "\u201d", "\u201e" };
-
-	for (size_t i = 0; i < sizeof(characters) / sizeof(characters[0]); i++) {
-		if (strstr(text, characters[i]))
-			return true;
-	}
-	return false;
+	return text_file_is_pasted(text, strlen(text));
 }
 
 /* What YAML, Python, Ruby, Go and JavaScript print for no value, and for yes and no. */

@@ -8,6 +8,7 @@
 
 #include "controlplane/config/options.h"
 #include "controlplane/util/pipe_copy.h"
+#include "controlplane/util/text_file.h"
 
 #define KEY_SIZE 128u
 #define LIST_SIZE 1280u /* a list as one text */
@@ -250,6 +251,21 @@ static void read_text(struct reading *reading, const unsigned char *text, size_t
 	yaml_parser_delete(&parser);
 }
 
+/* YAML takes a no-break space for a letter, so its own message may name another line and cause. */
+static void report_pasted(struct reading *reading, char *text, size_t size)
+{
+	text_file_mend_line_ends(text, size);
+	text[size] = '\0';
+	if (strncmp(text, "\ufeff", 3) == 0)
+		text += 3;
+	for (size_t number = 1; text; number++) {
+		const char *line = strsep(&text, "\n");
+
+		if (text_file_is_pasted(line, strcspn(line, "#")))
+			mistake(reading, number, "", TEXT_FILE_PASTED);
+	}
+}
+
 static void read_file(struct reading *reading, FILE *file)
 {
 	unsigned char *text = malloc(FILE_SIZE_MAX + 1);
@@ -264,6 +280,8 @@ static void read_file(struct reading *reading, FILE *file)
 			FILE_SIZE_MAX >> 10);
 	else if (!is_too_deep(reading, text, size))
 		read_text(reading, text, size);
+	if (text && size <= FILE_SIZE_MAX && reading->mistakes > 0)
+		report_pasted(reading, (char *)text, size);
 	free(text);
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "controlplane/util/text_file.h"
 #include "controlplane/util/timed_read.h"
 
 /* ---- text ---- */
@@ -62,6 +63,7 @@ int secret_file_read(struct secret_file *file, const char *path, uint32_t ms_max
 	file->is_open_to_all = S_ISREG(about.st_mode) && (about.st_mode & S_IRWXO) != 0;
 	if (!make_plain(file))
 		return fail(file, -EINVAL, "it is not a text file: save it as UTF-8");
+	text_file_mend_line_ends(file->text, file->size);
 	return 0;
 }
 

@@ -95,7 +95,9 @@ static int read_secret(struct bench *bench)
 	FILE *file = fopen(path, "re");
 	char *word = NULL;
 
-	while (file && (!word || word[0] == '#') && fgets(bench->secret, sizeof(bench->secret), file))
+	static_assert(sizeof(bench->secret) > 4096, "the format below has this width");
+	while (file && (!word || word[0] == '#') &&
+	       fscanf(file, " %4096[^\r\n]", bench->secret) == 1)
 		word = trim(bench->secret);
 	if (word && word[0] != '#')
 		bench->options.login.secret = word;

@@ -2,6 +2,7 @@
 /* Options: defaults, files, command line, relations; each mistake names where, key, expected. */
 #include "controlplane/config/options.h"
 #include "storage/shard.h"
+#include "controlplane/util/text_file.h"
 #include "tests/unit/unit.h"
 
 #include <stdlib.h>
@@ -414,6 +415,8 @@ static void broken_yaml_names_the_line(void)
 {
 	refused("data:\n  workers: 1\n bad\n", "f:3: not valid YAML: did not find expected key\n");
 	refused("data: {workers: 1\n", "f:2: not valid YAML: did not find expected ',' or '}'\n");
+	refused("\ufeffdata: #\u00a0\r  workers:\u00a01\r",
+		"f:1: data: is a section: expected keys under it\nf:2: " TEXT_FILE_PASTED "\n");
 	refused("data:\n\tworkers: 1\n",
 		"f:2: not valid YAML: there is a tab in column 1; indent with spaces\n");
 	refused("data:\n  workers: \x01\n", "f:2: not valid YAML: byte 18 is not text (control "

@@ -52,6 +52,7 @@ static void a_token_is_found_whatever_stands_around_it(void)
 		"\"" TOKEN "\"\n",
 		"'" TOKEN "'",
 		"\xef\xbb\xbf" TOKEN "\n",
+		"# a comment\r" TOKEN "\ranother line\r",
 		TOKEN "\nanother line\n",
 	};
 
