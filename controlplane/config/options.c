@@ -52,6 +52,10 @@ static const struct option table[] = {
 		  "An address of this host needs no prefix, and an interface such as `eth0` stands for its first address: of IPv4, else of IPv6. "
 		  "IPv6 needs the port `socket`. "
 		  "`auto`: the interface of `data.port.device`, else that of the default route, else the only one." },
+	{ .key = "data.address_from_join", FIELD(OPTION_WORD, data_follows_join),
+	  .value_default = "off",
+	  .words = { { "off", false }, { "on", true } },
+	  .help = "Whether `data.address: auto` is this host's own entry of `cluster.join`. If that entry is a name, it is also the default of `resp.cluster_advertise`. A host without an entry takes the address from which it reaches the listed ones." },
 	{ .key = "data.gateway", FIELD(OPTION_IPV4, data_gateway), .value_default = "none",
 	  .words = { { "none", OPTION_NONE } },
 	  .help = "Router to other nodes outside the data network. With a /31 or /32 address it may be outside that network itself. `socket` and shared `af_xdp` ports use the host's routes instead." },
@@ -446,7 +450,7 @@ static const struct option table[] = {
 	  .help = "File with the users, their rights and their keys. Clients of the TCP ports have to log in then, and those of the data port can: see `data.clear`." },
 	{ .key = "users.guests", FIELD(OPTION_WORD, users_admits_guests), .value_default = "off",
 	  .words = { { "off", false }, { "on", true } },
-	  .help = "Whether memcached's and Redis' clients may write all keys without a login, if `users.file` has the comment that says so. `godwitctl secure init` writes that comment." },
+	  .help = "Whether memcached's and Redis' clients may write all keys without a login, if `users.file` has the comment that says so. `godwitctl init` and `secure init` write that comment." },
 
 	{ .key = "log.level", FIELD(OPTION_WORD, log_level), .value_default = "info",
 	  .words = { { "error", LOG_LEVEL_ERROR }, { "warning", LOG_LEVEL_WARNING },
@@ -628,6 +632,8 @@ void options_refuse_unknown(struct options *options, const char *key, FILE *erro
 	options_note_mistake(options, nearest ? nearest : key);
 	options_print_visibly(key, errors);
 	fputs(": unknown key; ", errors);
+	if (option_doubt_is_pasted(key))
+		fputs("it has an invisible character or a typographic quotation mark; ", errors);
 	if (nearest)
 		fprintf(errors, "did you mean %s? ", nearest);
 	fputs("godwitd --help-config lists all keys\n", errors);

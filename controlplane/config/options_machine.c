@@ -168,28 +168,46 @@ static void find_connected(const struct ifaddrs *interfaces, int family, struct 
 	}
 }
 
-/* Connecting a UDP socket sends nothing, but makes the kernel choose the source. Only a default route leads to the first global address,
- * which nobody has. A multicast group of global scope has a route on every interface.
+/* Connecting a UDP socket sends nothing, but makes the kernel choose the source. 'index' is the
+ * interface for a multicast group of IPv6, or 0.
  */
-static struct node_address ask_for_ipv6_source(const char *interface)
+static struct node_address ask_for_source_on(const struct node_address *peer, unsigned int index)
 {
-	struct sockaddr_in6 name = { .sin6_family = AF_INET6 };
-	const unsigned int index = interface ? if_nametoindex(interface) : 0;
 	const int lasting = IPV6_PREFER_SRC_PUBLIC;
-	int fd = socket(AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	const int fd = node_address_socket(peer, SOCK_DGRAM);
 	struct node_address source = { 0 };
+	union socket_name name = { 0 };
 	socklen_t size = sizeof(name);
+	bool is_ready;
 
 	if (fd < 0)
 		return source;
-	inet_pton(AF_INET6, interface ? "ff0e::1" : "2000::", &name.sin6_addr);
-	if (setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &lasting, sizeof(lasting)) == 0 &&
-	    setsockopt(fd, IPPROTO_IPV6, IPV6_MULTICAST_IF, &index, sizeof(index)) == 0 &&
-	    connect(fd, (struct sockaddr *)&name, size) == 0 &&
-	    getsockname(fd, (struct sockaddr *)&name, &size) == 0)
-		source = node_address_of_ip(name.sin6_addr.s6_addr, 0);
+	is_ready = node_address_is_ipv4(peer) ||
+		   (setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &lasting,
+			       sizeof(lasting)) == 0 &&
+		    setsockopt(fd, IPPROTO_IPV6, IPV6_MULTICAST_IF, &index, sizeof(index)) == 0);
+	if (is_ready && node_address_connect(fd, peer) == 0 &&
+	    getsockname(fd, &name.any, &size) == 0)
+		source = node_address_of_socket(&name.any);
 	close(fd);
+	source.port = 0;
 	return source;
+}
+
+static struct node_address ask_for_source(const struct node_address *peer)
+{
+	return ask_for_source_on(peer, 0);
+}
+
+/* Only a default route leads to the first global address, which nobody has. A multicast group of
+ * global scope has a route on every interface.
+ */
+static struct node_address ask_for_ipv6_source(const char *interface)
+{
+	struct node_address peer = { 0 };
+
+	inet_pton(AF_INET6, interface ? "ff0e::1" : "2000::", peer.ip);
+	return ask_for_source_on(&peer, interface ? if_nametoindex(interface) : 0);
 }
 
 /* A line of that file has the address, the interface's index, the prefix, the scope and the flags, all in hexadecimal. */
@@ -301,11 +319,97 @@ static uint32_t resolve_address(struct options *options, const struct machine *m
 	return give_up(options, "data.address");
 }
 
+/* ---- this host's entry of cluster.join ---- */
+
+struct own_entry {
+	/* This counts the entries that stand for this host. The next two fields are of the last. */
+	uint32_t count;
+	const char *name;
+	/* It is none for a name that has several addresses here, or only one of loopback. */
+	struct node_address listed;
+	/* From this address the host reaches the first other entry that has a route. */
+	struct node_address routed;
+};
+
+/* Debian lets a host's own name stand for 127.0.1.1, which tells the entry but not the address. */
+static void match_entry(struct own_entry *own, const struct machine *machine, const char *name,
+			const struct node_address *addresses, int count)
+{
+	bool is_own = name && strcasecmp(name, machine->host_name) == 0;
+	uint32_t local_count = 0;
+
+	for (int i = 0; i < count; i++) {
+		struct option_address local = { .host = addresses[i] };
+
+		if (name && node_address_is_loopback(&local.host))
+			is_own = true;
+		else if (find_address(machine->interfaces, node_address_family(&addresses[0]),
+				      &local))
+			own->listed = ++local_count == 1 ? local.host : NODE_ADDRESS_NONE;
+	}
+	if (is_own || local_count > 0) {
+		own->count++;
+		own->name = name;
+	} else if (count > 0 && node_address_is_none(&own->routed)) {
+		own->routed = machine->source_for(&addresses[0]);
+	}
+}
+
+/* Each name takes at most the time-out of the system's resolver. */
+static struct own_entry find_own_entry(const struct option_endpoints *join,
+				       const struct machine *machine)
+{
+	struct own_entry own = { 0 };
+
+	for (uint32_t i = 0; i < join->count; i++)
+		match_entry(&own, machine, NULL, &join->items[i], 1);
+	for (uint32_t i = 0; i < join->host_count; i++) {
+		struct node_address found[OPTION_ENDPOINT_COUNT_MAX];
+		const char *name = join->hosts[i].name;
+		const int count = machine->look_up(name, found, OPTION_ENDPOINT_COUNT_MAX);
+
+		match_entry(&own, machine, name, found, count);
+	}
+	return own;
+}
+
+/* Applies data.address_from_join. An address, a device or an announced host that is set stays. */
+static uint32_t follow_join(struct options *options, const struct machine *machine, FILE *errors)
+{
+	const struct option_endpoints *join = &options->cluster_join;
+	struct option_address *address = &options->data_address, chosen = { 0 };
+	struct own_entry own;
+
+	if (!options->data_follows_join || join->count + join->host_count == 0)
+		return 0;
+	own = find_own_entry(join, machine);
+	if (own.count == 1 && own.name && !options->resp_cluster_advertise[0])
+		snprintf(options->resp_cluster_advertise, OPTION_TEXT_SIZE, "%s", own.name);
+	if (!node_address_is_none(&address->host) || address->interface[0])
+		return 0;
+	chosen.host = node_address_is_none(&own.listed) ? own.routed : own.listed;
+	if (own.count > 1 ||
+	    !find_address(machine->interfaces, node_address_family(&chosen.host), &chosen)) {
+		options_mistake(
+			options, errors, "data.address", "%s, or set this host's address",
+			own.count > 1
+				? "several entries of cluster.join are this host: list it once"
+				: "this host neither has nor reaches an address of cluster.join: "
+				  "check that list, the network and DNS");
+		return give_up(options, "data.address");
+	}
+	if (!options_use_interface(options) || !options->port_device[0] ||
+	    strcmp(options->port_device, chosen.interface) == 0)
+		*address = chosen;
+	return 0;
+}
+
 uint32_t options_resolve_on(struct options *options, const struct machine *machine, FILE *errors)
 {
 	uint32_t missing = resolve_name(options, machine->host_name, errors);
 
 	missing += resolve_device(options, errors);
+	missing += follow_join(options, machine, errors);
 	missing += resolve_address(options, machine, errors);
 	if (!node_address_is_none(&options->data_address.host) &&
 	    !node_address_is_ipv4(&options->data_address.host))
@@ -318,14 +422,17 @@ uint32_t options_resolve(struct options *options, FILE *errors)
 	char host_name[HOST_NAME_MAX + 1] = "";
 	struct machine machine = { .host_name = host_name,
 				   .ipv6_source = ask_for_ipv6_source,
-				   .is_transient = is_transient };
+				   .is_transient = is_transient,
+				   .look_up = node_address_look_up,
+				   .source_for = ask_for_source };
 	struct ifaddrs *interfaces = NULL;
 	uint32_t missing;
 
 	if (gethostname(host_name, sizeof(host_name)) != 0)
 		host_name[0] = '\0';
 	/* Listing the interfaces can wait for a driver, so an address with a prefix avoids it. */
-	if (options->data_address.prefix == 0 && getifaddrs(&interfaces) == 0) {
+	if ((options->data_address.prefix == 0 || options->data_follows_join) &&
+	    getifaddrs(&interfaces) == 0) {
 		machine.interfaces = interfaces;
 		machine.routes = fopen("/proc/net/route", "re");
 		machine.ipv6_routes = fopen("/proc/net/ipv6_route", "re");

@@ -161,6 +161,17 @@ static char **add_options(const struct command_line *line, char **argv, char *co
 	return words;
 }
 
+/* The next life gets another cluster.join, in which it could not find what this one has found. */
+static void pass_on_own_entry(const struct options *options)
+{
+	char host[NODE_ADDRESS_TEXT_SIZE];
+
+	if (options->data_address.interface[0])
+		setenv("GODWITD_DATA_ADDRESS",
+		       node_address_format_host(&options->data_address.host, host), 1);
+	setenv("GODWITD_RESP_CLUSTER_ADVERTISE", options->resp_cluster_advertise, 1);
+}
+
 /* In the same process, so that it needs nobody who starts it. The next life cannot create a cluster, or takes no other number of
  * partitions, so this does not repeat. DPDK has changed the CPUs of this thread, and leaves descriptors open.
  */
@@ -177,6 +188,8 @@ static enum exit_code start_anew(const struct process *process, char **argv, con
 	if (process->partitions_found != 0)
 		setenv(OPTION_PARTITIONS_VARIABLE, partitions, 1);
 	snprintf(join, sizeof(join), "--set=cluster.join=%s", process->rejoin);
+	if (process->rejoin[0] && process->options.data_follows_join)
+		pass_on_own_entry(&process->options);
 	alarm(0);
 	signals_hold_stop();
 	sched_setaffinity(0, sizeof(*cpus), cpus);

@@ -326,7 +326,7 @@ static void memcacheds_arguments_stand_between_file_and_pairs(void)
 static void debians_file_is_read(void)
 {
 	static const char text[] =
-		"# comment\n-d\nlogfile /var/log/memcached.log\n\n -m 96 # more\n"
+		"# comment\r-d\nlogfile /var/log/memcached.log\n\n -m 96 # more\n"
 		"-p \"11212\"\r\n-u memcache\n-l 127.0.0.1\n-l 2001:db8::1\n-P /run/pid";
 	static const char *const notes[] = { ":2: -d is ignored", ":3: logfile is ignored",
 					     ":7: -u is ignored", ":9: 2001:db8::1 is ignored",
@@ -484,6 +484,21 @@ static struct node_address no_source(const char *interface)
 	return (struct node_address){ 0 };
 }
 
+/* The name at-IP stands for that address, and no other name is known. */
+static int look_up(const char *name, struct node_address *addresses, size_t room)
+{
+	*addresses = NODE_ADDRESS_NONE;
+	return room > 0 && strncmp(name, "at-", 3) == 0 &&
+			       node_address_parse_host(addresses, name + 3, name + strlen(name))
+		       ? 1
+		       : -1;
+}
+
+static struct node_address from_net1(const struct node_address *peer)
+{
+	return node_address_is_ipv4(peer) ? node_address_ipv4(0xc0a80105, 0) : NODE_ADDRESS_NONE;
+}
+
 /* Takes 'pairs' on a host with the first 'count' of lo, eth0 (twice), net1, the IPv6 addresses of eth0 and six (twice), and egress. */
 static void resolve(struct fixture *f, size_t count, const char *routes, const char *const *pairs)
 {
@@ -500,7 +515,8 @@ static void resolve(struct fixture *f, size_t count, const char *routes, const c
 		     { "egress", { "169.254.172.2", "255.255.252.0" } } };
 	union socket_name addresses[8][2] = { 0 };
 	struct ifaddrs entries[8];
-	struct machine machine = { "pod-0", entries, tmpfile(), tmpfile(), no_source, NULL };
+	struct machine machine = { "pod-0",   entries, tmpfile(), tmpfile(),
+				   no_source, NULL,    look_up,   from_net1 };
 	FILE *errors;
 
 	for (size_t i = 0; i < count; i++) {
@@ -565,6 +581,35 @@ static void auto_is_the_address_of_the_default_route(void)
 	says(&f, "there is no default route");
 	resolve(&f, 1, "", WORDS("data.address=auto"));
 	says(&f, "or set 127.0.0.1");
+}
+
+#define FOLLOW(f, ...)                                                                             \
+	resolve(f, 7, DEFAULT_ROUTE("eth0", "0"),                                                  \
+		WORDS("data.address=auto", "data.address_from_join=on", "cluster.listen=*:1",      \
+		      "cluster.insecure_bus=on", "cluster.join=" __VA_ARGS__))
+
+static void a_node_takes_its_own_entry_of_the_list(void)
+{
+	struct fixture f;
+
+	FOLLOW(&f, "10.0.7.2:1,10.0.7.1:1");
+	PRINTS(&f, "address: 10.0.7.1/24", "advertise: 10.0.7.1:1", "kind: socket");
+	FOLLOW(&f, "10.0.7.2:1,10.0.7.1:1", "data.address_from_join=off");
+	PRINTS(&f, "address: 10.0.7.0/32");
+	FOLLOW(&f, "[fd00:6::4]:1,[fd00:6::5]:1");
+	PRINTS(&f, "address: fd00:6::5/64");
+	FOLLOW(&f, "unknown:1,at-10.0.7.1:1,at-10.0.7.2:1", "data.port.kind=af_xdp");
+	PRINTS(&f, "address: 10.0.7.1/24", "cluster_advertise: at-10.0.7.1", "device: eth0");
+	FOLLOW(&f, "at-127.0.1.1:1,at-192.168.1.6:1");
+	PRINTS(&f, "address: 192.168.1.5/24", "cluster_advertise: at-127.0.1.1");
+	FOLLOW(&f, "at-192.168.1.6:1");
+	PRINTS(&f, "address: 192.168.1.5/24", "cluster_advertise: auto");
+	FOLLOW(&f, "at-10.0.7.1:1", "data.address=net1", "resp.cluster_advertise=outer");
+	PRINTS(&f, "address: 192.168.1.5/24", "cluster_advertise: outer");
+	FOLLOW(&f, "10.0.7.1:1,at-192.168.1.5:1");
+	says(&f, "several entries");
+	FOLLOW(&f, "unknown:1,[fd00:9::1]:1");
+	says(&f, "neither has nor reaches");
 }
 
 static void an_address_of_the_host_needs_no_prefix(void)
@@ -701,6 +746,7 @@ int main(void)
 		UNIT_TEST(an_unknown_variable_is_named_without_its_value),
 		UNIT_TEST(every_option_has_a_variable_of_its_own),
 		UNIT_TEST(auto_is_the_address_of_the_default_route),
+		UNIT_TEST(a_node_takes_its_own_entry_of_the_list),
 		UNIT_TEST(an_address_of_the_host_needs_no_prefix),
 		UNIT_TEST(an_interface_without_ipv4_gives_its_ipv6_address),
 		UNIT_TEST(a_star_has_the_family_of_the_data_address),
