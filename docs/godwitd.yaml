@@ -1,4 +1,4 @@
-# A configuration of godwitd that says what it would do without one. `godwitd --check-config --config FILE` checks a file,
+# This file shows godwitd's defaults; `godwitctl init` writes one for a cluster. `godwitd --check-config --config FILE` checks a file, and
 # docs/reference/configuration.md explains each key. What is left out keeps its default.
 node:
   name: godwit

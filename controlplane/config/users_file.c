@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controlplane/util/text_file.h"
 #include "storage/memory/database.h"
 
 struct word {
@@ -179,7 +180,8 @@ const char *users_file_parse(struct users *users, const char *text, size_t size,
 
 		*line_number = line.number;
 		if (problem)
-			return problem;
+			return text_file_is_pasted(line.text, line.size) ? TEXT_FILE_PASTED
+									 : problem;
 	}
 	*line_number = 0;
 	if (users->count == count)
@@ -187,12 +189,24 @@ const char *users_file_parse(struct users *users, const char *text, size_t size,
 	return NULL;
 }
 
+static bool has_comment(const char *text, size_t size, const char *comment)
+{
+	const char *found = memmem(text, size, comment, strlen(comment));
+
+	return found && (found == text || found[-1] == '\n');
+}
+
+bool users_file_allows_guests(const char *text, size_t size)
+{
+	return has_comment(text, size, USERS_FILE_GUESTS) ||
+	       has_comment(text, size, USERS_FILE_GUESTS_OF_INIT);
+}
+
 void users_file_add_guests(struct users *users, const char *text, size_t size)
 {
 	static const char line[] = "all write none *";
-	const char *found = memmem(text, size, USERS_FILE_GUESTS, strlen(USERS_FILE_GUESTS));
 
-	if (found && (found == text || found[-1] == '\n'))
+	if (users_file_allows_guests(text, size))
 		(void)add_line(users, (struct word){ line, sizeof(line) - 1 });
 }
 

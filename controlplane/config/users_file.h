@@ -17,12 +17,18 @@
 #define USERS_FILE_GUESTS                                                                          \
 	"# This line lets clients in without a login where users.guests is on, as in a chart "     \
 	"without users.enabled."
+/* godwitctl init writes this one, which has the same effect. */
+#define USERS_FILE_GUESTS_OF_INIT                                                                  \
+	"# The option users.guests, which is off by default, needs this comment."
 
 /* Adds the users of 'text'. Returns NULL, or a constant that says what is wrong in line '*line_number'; 0 stands for the whole text. */
 const char *users_file_parse(struct users *users, const char *text, size_t size,
 			     uint32_t *line_number);
 
-/* Adds the user "all write none *" if a line begins with USERS_FILE_GUESTS, and the text could have that user as well. */
+/* Whether a line begins with one of the two comments about guests. */
+bool users_file_allows_guests(const char *text, size_t size);
+
+/* Adds the user "all write none *" if that is so, and the text could have that user as well. */
 void users_file_add_guests(struct users *users, const char *text, size_t size);
 
 /* Does the same for the file at 'path', which may take 'ms_max'. 0, or -errno after writing what is wrong into 'error'. */

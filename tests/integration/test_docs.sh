@@ -61,7 +61,7 @@ test_the_page_about_clusters() {
 
 test_the_first_playground() {
 	net_create a
-	start_playground
+	start_playground --slots
 	run_page start.md --only 'A playground'
 }
 

@@ -33,11 +33,6 @@ switch_off() {
 	node_kill "$1"
 }
 
-# open_the_ports_of_a: appends the block of YAML in "One server" to its configuration.
-open_the_ports_of_a() {
-	awk '/^```$/ { is_in = 0 } is_in; /^```yaml$/ { is_in = 1 }' "$TOP/docs/start.md" >>"$WORK/a/etc/godwit/godwitd.yaml"
-}
-
 # follow PAGE HEADING: runs the commands of the sections whose heading begins so.
 follow() {
 	run_page "$1" --only "$2" --machines "$AT"
@@ -83,9 +78,6 @@ create_the_machines() {
 
 form_the_first_cluster() {
 	create_the_machines
-	open_the_ports_of_a
-	follow start.md 'One server'
-	expect_equal "Redis' port" "$(in_net a redis-cli get greeting)" hello
 	follow start.md 'Three machines'
 }
 
@@ -109,46 +101,109 @@ test_the_first_page_leads_to_a_cluster_that_survives_a_machine() {
 	expect_equal "what was written while it was off" "$(as_admin --server 10.0.0.1 get greeting)" again
 }
 
+# follow_init ARGUMENT...: takes the steps that init prints.
+follow_init() {
+	local line
+	ln -s . "$WORK/admin/secrets"
+	as_admin init . "$@" >"$WORK/steps"
+	while read -r line; do
+		case $line in
+		sudo* | rm*) "$AT" all "$line" ;;
+		scp*) "$AT" admin "$(sed -E "s/'\[fd00::(.)\]:'/\1:/" <<<"$line")" ;;
+		*) wait_until 60 "$AT" admin "$line" >"$WORK/output" 2>&1 ;;
+		esac
+	done < <(grep '^    ' "$WORK/steps")
+}
+
+# served_ports MACHINE HOST: lists the ports of HOST that take a write without a login. The keys have several owners.
+served_ports() {
+	local port tls ca=$WORK/admin/ca.pem host=$2
+	[[ $host != *:* ]] || host=[$host]
+	for port in 6379 6380 7379 7380; do
+		tls=()
+		((port % 2)) || tls=(--tls --cacert "$ca")
+		[ "$(seq -f 'set key:%g v' 20 | in_net "$1" redis-cli -c -h "$2" -p $port "${tls[@]}" | grep -cx OK)" != 20 ] || echo $port
+	done
+	! printf 'set k 0 0 1\r\nv\r\nquit\r\n' | in_net "$1" nc -w 10 "$2" 11211 | grep STORED >&2 || echo 11211
+	[[ $(printf 'set k 0 0 1\r\nv\r\nquit\r\n' | in_net "$1" timeout 10 openssl s_client -quiet -connect "$host:11212") != STORED* ]] || echo 11212
+	for port in 7700 7701; do
+		! in_net "$1" "$GODWITCTL" --server "$host:$port" --timeout 2s set k v >&2 || echo $port
+	done
+	[ "$(in_net "$1" curl -sk --noproxy '*' -o /dev/null -w '%{http_code}' -X PUT -d v "https://$host:7781/v1/items/k")" = 401 ] || echo 7781
+} 2>>"$WORK/ports.log"
+
 test_the_steps_that_init_prints_lead_to_a_cache() {
-	local machine line
+	local machine
 	create_the_machines
 	for machine in $NODES; do
 		ln -s "$machine" "$WORK/10.0.0.${NUMBERS[$machine]}"
 	done
-	ln -s . "$WORK/admin/secrets"
-	as_admin init . --cache 10.0.0.{1,2,3} >"$WORK/steps"
-	while read -r line; do
-		case $line in
-		sudo* | rm*) "$AT" all "$line" ;;
-		*) wait_until 60 "$AT" admin "$line" >"$WORK/output" 2>&1 ;;
-		esac
-	done < <(grep '^    ' "$WORK/steps")
+	follow_init --cache 10.0.0.{1,2,3}
 	run_an_application
 	expect_match "memcached's port" "$(in_net b ss -Hltn)" ':11212 '
+	expect_equal "ports that need no login" "$(served_ports admin 10.0.0.2)" ''
+}
+
+# The nodes are listed by IPv6, although their interfaces also have IPv4. So they see clients of IPv4 by mapped addresses.
+test_only_the_trusted_network_gets_in() {
+	local machine tcp='6379 6380 7379 7380 11211 11212'
+	create_the_machines
+	machine_create spare
+	for machine in $NODES admin spare; do
+		in_net "$machine" sysctl -q net.ipv6.conf.{lo,eth0}.disable_ipv6=0
+		in_net "$machine" ip address add "fd00::$(tr 123 abc <<<"${NUMBERS[$machine]}")/64" dev eth0 nodad
+	done
+	follow_init --cache --workers 2 --memory 128M --trust fd00::9 --trust 10.0.0.9/32 fd00::{a,b,c}
+	wait_until 60 has_shares "21 21 22" as_admin
+	expect_equal "open ports" "$(in_net b ss -Hltun | awk '{ sub(/.*:/, "", $5); print $5 }' | sort -nu | xargs)" \
+		'6379 6380 7379 7380 7700 7701 7781 7800 11211 11212'
+	expect_equal "ports for a trusted client" "$(served_ports admin fd00::b | xargs)" "$tcp 7700 7701"
+	expect_equal "the same by IPv4" "$(served_ports admin 10.0.0.2 | xargs)" "$tcp"
+	expect_equal "its script" "$(in_net admin redis-cli -h fd00::b eval 'return redis.call("get", KEYS[1])' 1 k)" v
+	expect_equal "ports for a stranger" "$(served_ports spare fd00::b; served_ports spare 10.0.0.2)" ''
+	expect_equal "the admin's read" "$(as_admin get k)" v
+	! "$AT" spare "true; . $WORK/admin/godwitctl.env; godwitctl --timeout 2s get k" 2>"$WORK/output" || fail "a login admits a stranger"
+}
+
+# options_of FOLDER
+options_of() {
+	"$GODWITD" --print-config --config "$1/godwitd.yaml" --set data.address=::1 --set data.address_from_join=off
 }
 
 test_init_refuses_what_gives_no_cluster_and_replaces_nothing() {
 	local line words before
-	for line in 'a b c' '--store --cache a b c' '--store a' '--store a b A' '--store a b c:7800' '--store a b *.example' "--store $(echo n{1..16})"; do
+	for line in 'a b c' '--store a' "--store $(echo n{1..16})" '--store a '{'fd00::1 fd00:0::1','10.0.0.1 fd00::1'} \
+		'--store a b '{--cache,A,c:7800,'*.example',10.0.3,10.0.0.256,7,0.0.0.0,224.0.0.1,fe80::1,--memory=1,--workers=65,--trust{,=,=none,=::/0,=10.0/8}}; do
 		read -ra words <<<"$line"
 		expect_equal "exit code for $line" "$(code_of "$GODWITCTL" init "$WORK/new" "${words[@]}")" 2
 	done
 	[ ! -e "$WORK/new" ] || fail "a refused command has made the folder"
-	expect_match "steps" "$("$GODWITCTL" init "$WORK/new" --store fd00::1 fd00::2 c.example)" 'advertise: c.example.*ADMIN=\[fd00::1\]:7781,'
-	expect_match "seeds" "$("$GODWITD" --print-config --config "$WORK/new/godwitd.yaml" --set data.address=fd00::1)" \
-		'\[fd00::2\]:7800,c.example:7800'
+	expect_equal "exit code without a folder" "$(code_of env -C "$WORK" "$GODWITCTL" init --store 10.0.0.{1,2,3})" 2
+	expect_match "steps" "$("$GODWITCTL" init "$WORK/new" --cache --memory 20GiB --workers 4 fd00::1 fd00::2 c.example)" 'UDP 7700 to 7703'
+	expect_match "options" "$(options_of "$WORK/new")" \
+		'workers: 4.*memory: 20G.*partitions: 256.*\[fd00::2\]:7800,c.example:7800.*handover_ms: 600000.*order: key'
 	before=$(cat "$WORK"/new/*)
 	expect_equal "exit code of a second run" "$(code_of "$GODWITCTL" init "$WORK/new" --cache a b c)" 1
 	expect_equal "files" "$(cat "$WORK"/new/*)" "$before"
 }
 
-# add_node_e: takes the steps to which "Add or remove a node" refers.
-add_node_e() {
-	server_create e
-	"$AT" admin 'godwitctl secure init secrets 10.0.0.{1,3,4,5}; scp godwitd.yaml secrets/{cluster.key,node.*,users} e:' >/dev/null
-	"$AT" e 'sed -i s/10.0.0.2:/10.0.0.4:/ godwitd.yaml; install -o godwit -m 400 godwitd.yaml cluster.key node.* users /etc/godwit/'
-	"$AT" e 'systemctl restart godwitd'
-	wait_until 60 "$AT" admin 'godwitctl --admin 10.0.0.5:7781 health --ready' >"$WORK/output" 2>&1
+test_adding_a_host_keeps_other_names_and_options() {
+	local files="$WORK/ann's files" before
+	"$GODWITCTL" init "$files" --store --workers 3 fd00::1 fd00::2 c.example >"$WORK/output"
+	"$GODWITCTL" secure init "$files" fd00::{1,2} {c,balancer}.example >"$WORK/output"
+	"$GODWITCTL" host add "$files" d.example --replace fd00:0::2 >"$WORK/output"
+	expect_match "a second run" "$("$GODWITCTL" host add "$files" d.example)" 'scp .* d.example:'
+	expect_match "names" "$(openssl x509 -in "$files/node.pem" -noout -ext subjectAltName)" \
+		' DNS:d.example, IP Address:FD00[0:]*1, DNS:c.example, DNS:balancer.example$'
+	expect_match "options" "$(options_of "$files")" "workers: 3.*'.fd00::1.:7800,c.example:7800,d.example:7800'"
+	expect_equal "variables" "$(env -C "$files" sh -c '. ./godwitctl.env; printenv GODWIT_ADMIN GODWIT_CA_FILE')" \
+		"[fd00::1]:7781,c.example:7781,d.example:7781"$'\n'"$files/ca.pem"
+
+	openssl x509 -in "$files/ca.pem" -key "$files/ca.key" -days 0 -out "$files/ca.pem"
+	before=$(cat "$files"/*)
+	expect_equal "exit code for an unknown host" "$(code_of "$GODWITCTL" host add "$files" e --replace f)" 1
+	expect_match "an old CA" "$("$GODWITCTL" host add "$files" e 2>&1)" 'has expired'
+	expect_equal "files" "$(cat "$files"/*)" "$before"
 }
 
 test_the_same_cluster_goes_through_production_and_operations() {
@@ -166,12 +221,12 @@ test_the_same_cluster_goes_through_production_and_operations() {
 	server_create d
 	NODES='a c d'
 	follow operations.md 'Replace a dead host'
-	add_node_e
+	server_create e
 	follow operations.md 'Add or remove'
 	wait_until 60 "$AT" admin 'godwitctl cluster check --strict' >"$WORK/output" 2>&1
 	server_create spare
 	cp "$secrets/ca.pem" "$WORK/both.pem"
-	follow operations.md 'More memory|Back up|Restore|Renew|Replace the authority'
+	follow operations.md 'More memory|Back up|Restore|Renew|Replace the CA'
 	expect_all_followed operations.md
 	expect_match "the raised memory" "$("$AT" admin 'godwitctl status')" 'of 400.0 MiB for items'
 	expect_equal "exit code with the old authority" "$(code_of "$AT" admin "godwitctl --ca-file $WORK/both.pem health")" 3
@@ -186,7 +241,7 @@ form_a_cluster_without_slots() {
 	sed -i /cluster_tls_listen/d "$WORK/admin/secrets/godwitd.yaml"
 	"$AT" admin 'godwitctl secure init other 10.0.0.{1,2,3}' >"$WORK/advice"
 	"$AT" all "install -o godwit -m 400 $WORK/admin/secrets/{godwitd.yaml,cluster.key,node.*,users} /etc/godwit/"
-	"$AT" admin 'export GODWIT_SERVER=10.0.0.1 GODWIT_ADMIN=10.0.0.1:7781 GODWIT_CA_FILE=secrets/ca.pem GODWIT_TOKEN_FILE=secrets/admin.secret'
+	"$AT" admin '. secrets/godwitctl.env'
 	"$AT" all 'systemctl restart godwitd'
 	expect_slots false
 }

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Commands for certificates and users. They change files, which running nodes read again by themselves. */
 #include <arpa/inet.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "controlplane/config/users_file.h"
+#include "controlplane/ctl/setup/first_options.h"
 #include "controlplane/ctl/setup/secure_files.h"
 #include "controlplane/util/printable.h"
 #include "dataplane/access/access_users.h"
@@ -18,10 +20,13 @@ static bool is_made_of(const char *text, const char *bytes, size_t size_max)
 	return text[0] && text[0] != '-' && strlen(text) <= size_max && !text[strspn(text, bytes)];
 }
 
+/* A certificate may name more than a node can be, such as *.example.org. */
 static bool is_host(const char *text)
 {
 	struct in6_addr address;
 
+	if (strchr(text, '.') && !text[strspn(text, "0123456789.")])
+		return first_options_is_address(text);
 	return inet_pton(AF_INET6, text, &address) == 1 ||
 	       is_made_of(text + (strncmp(text, "*.", 2) == 0 ? 2 : 0), LETTERS_AND_DIGITS "-_.",
 			  HOST_SIZE_MAX);
@@ -41,6 +46,10 @@ static enum ctl_exit check_folder_and_hosts(struct ctl *ctl, int argc, char **ar
 		return command_usage(ctl,
 				     "expected a folder, and the names or addresses of the nodes");
 	for (int i = 2; i < argc; i++) {
+		if (argv[i][0] == '-')
+			return command_usage(
+				ctl, "the option '%s' is unknown, repeated or without its value",
+				argv[i]);
 		if (!is_host(argv[i]))
 			return command_usage(
 				ctl, "'%s': expected a host's name or address, without a port",
@@ -50,47 +59,85 @@ static enum ctl_exit check_folder_and_hosts(struct ctl *ctl, int argc, char **ar
 }
 
 /* The cluster waits for as many nodes as there are hosts, so each host must be one node. */
-static enum ctl_exit check_members(struct ctl *ctl, const struct first_config *config)
+static enum ctl_exit add_members(struct ctl *ctl, struct first_config *config, char **hosts,
+				 uint32_t count)
 {
-	if (config->host_count < 2 || config->host_count > FIRST_CONFIG_HOSTS_MAX)
+	enum ctl_exit code = CTL_OK;
+
+	if (first_options_is_address(config->folder) && access(config->folder, F_OK) != 0)
+		return command_usage(
+			ctl, "'%s' is an address: name a directory for the files before the hosts",
+			config->folder);
+	if (count < 2 || count > FIRST_CONFIG_HOSTS_MAX)
 		return command_usage(ctl,
 				     "two copies need 2 to %u hosts at first, and a failover needs "
 				     "3; more can join later",
 				     FIRST_CONFIG_HOSTS_MAX);
-	for (uint32_t i = 0; i < config->host_count; i++) {
-		bool is_one_node = config->hosts[i][0] != '*';
-
-		for (uint32_t k = 0; k < i; k++)
-			is_one_node &= strcasecmp(config->hosts[i], config->hosts[k]) != 0;
-		if (!is_one_node)
-			return command_usage(ctl, "'%s': name each node once, and without a *",
-					     config->hosts[i]);
+	for (uint32_t i = 0; code == CTL_OK && i < count; i++) {
+		code = first_options_add_host(ctl, config, hosts[i]);
+		if (code == CTL_OK && config->host_count == i)
+			code = command_usage(ctl, "'%s': name each node once", hosts[i]);
 	}
-	if (config->host_count == 2)
-		command_fail(ctl, CTL_OK, "warning: two nodes cannot fail over, so add a third");
-	return CTL_OK;
+	if (code == CTL_OK && count == 2)
+		command_fail(ctl, CTL_OK,
+			     "warning: two nodes cannot fail over, so add a third; '%s' is taken "
+			     "as the directory for the files, not as a host",
+			     config->folder);
+	return code;
 }
 
 static enum ctl_exit run_init_cluster(struct ctl *ctl, int argc, char **argv)
 {
 	const bool is_store = command_take_word(&argc, argv, "--store");
 	struct first_config config = { .is_cache = command_take_word(&argc, argv, "--cache") };
-	enum ctl_exit code = check_folder_and_hosts(ctl, argc, argv);
+	enum ctl_exit code = first_options_take(ctl, &config, &argc, argv);
 
+	if (code == CTL_OK)
+		code = check_folder_and_hosts(ctl, argc, argv);
 	if (code != CTL_OK)
 		return code;
 	if (is_store == config.is_cache)
 		return command_usage(ctl, "choose --store, which refuses new items when it is "
 					  "full, or --cache, which evicts unused ones");
 	config.folder = argv[1];
-	config.hosts = (const char *const *)argv + 2;
-	config.host_count = (uint32_t)argc - 2;
-	code = check_members(ctl, &config);
+	code = add_members(ctl, &config, argv + 2, (uint32_t)argc - 2);
 	if (code == CTL_OK)
 		code = secure_files_init_cluster(ctl, &config);
 	if (code == CTL_OK)
 		first_config_print_steps(&config, ctl->out);
 	return code;
+}
+
+static enum ctl_exit run_add_host(struct ctl *ctl, int argc, char **argv)
+{
+	const char *dropped = command_take_option(&argc, argv, "--replace");
+	struct first_config config = { .folder = argv[1] };
+	enum ctl_exit code =
+		argc == 3 ? check_folder_and_hosts(ctl, argc, argv)
+			  : command_usage(ctl, "expected the directory of init, and one host");
+	char path[PATH_MAX];
+	uint32_t kept_count;
+
+	if (code != CTL_OK)
+		return code;
+	snprintf(path, sizeof(path), "%s/godwitd.yaml", config.folder);
+	code = first_options_load(ctl, &config, path, dropped);
+	kept_count = config.host_count;
+	if (code == CTL_OK)
+		code = first_options_add_host(ctl, &config, argv[2]);
+	if (code == CTL_OK && dropped && config.host_count == kept_count)
+		code = command_usage(ctl, "'%s' is listed already, so it cannot replace a host",
+				     argv[2]);
+	if (code == CTL_OK)
+		code = secure_files_add_host(ctl, &config, argv[2], dropped);
+	if (code != CTL_OK)
+		return code;
+	first_config_print_host_steps(&config, argv[2], ctl->out);
+	if (!config.options.data_follows_join)
+		fputs("Set data.address_from_join: on for the new node, so that it takes this "
+		      "entry.\n",
+		      ctl->out);
+	return CTL_OK;
 }
 
 static void print_first_steps(FILE *out)
@@ -248,19 +295,28 @@ static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 }
 
 const struct command commands_secure[] = {
-	{ "init", "FOLDER --store|--cache HOST...",
+	{ "init", "FOLDER --store|--cache [--memory SIZE] [--workers N] [--trust NETWORK] HOST...",
 	  "write the secrets and the configuration of a new cluster",
 	  "The cluster has TLS, users and two copies. Each HOST is the address or the name of one "
 	  "node. The command says what to copy where.\n"
 	  "A store keeps its items and saves snapshots. A cache evicts when it is full, and also "
 	  "opens memcached's port.\n"
+	  "--memory is each node's room for items (1G), and --workers its number of serving "
+	  "threads (1). The partitions, the UDP ports and the time to stop follow from them.\n"
+	  "--trust lets clients in a network such as 10.0.0.0/24 read and write all keys without "
+	  "TLS or a login. Other networks can then use only HTTPS. It may be repeated.\n"
 	  "Secrets that the folder has are kept, and a godwitd.yaml is never replaced.\n",
 	  run_init_cluster, COMMAND_CHANGES },
+	{ "host add", "FOLDER HOST [--replace OLD]", "add a host to the files of init",
+	  "It renews the certificate with HOST, adds HOST to godwitd.yaml and godwitctl.env, and "
+	  "says what to copy. The node joins when it starts with these files.\n"
+	  "--replace takes the host OLD out of the same files.\n",
+	  run_add_host, COMMAND_CHANGES },
 	{ "secure init", "FOLDER HOST...", "make certificates, a cluster key and a first user",
 	  "Each HOST is a name or an address at which clients reach a node. The command says "
 	  "which options to set.\n"
 	  "Run it again, with all hosts, to renew the nodes' certificate or to change its hosts. "
-	  "The authority, the key and the users stay as they are. A folder without a CA gets a new "
+	  "The CA, the key and the users stay as they are. A folder without a CA gets a new "
 	  "one, which no present client trusts. The first line of output says which has "
 	  "happened.\n",
 	  run_init, COMMAND_CHANGES },

@@ -2,33 +2,91 @@
 /* Has the text of a new cluster's configuration, and of the steps that install it. */
 #include "controlplane/ctl/setup/first_config.h"
 
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "controlplane/config/option_value.h"
 #include "controlplane/util/printable.h"
 
-static void print_addresses(const struct first_config *config, const char *joint, uint32_t port,
-			    FILE *out)
+/* "Time to stop" in docs/reference/node.md has the measured speeds. */
+#define HANDOVER_MS_PER_GIB 30000u
+#define HANDOVER_MS_MAX 3600000u
+
+static bool has_trust(const struct first_config *config)
+{
+	return config->options.memcached_allow.count > 0;
+}
+
+static uint32_t handover_ms(const struct options *options)
+{
+	const uint64_t ms = (options->storage_memory * HANDOVER_MS_PER_GIB) >> 30;
+
+	return (uint32_t)MIN(MAX(ms, options->cluster_handover_ms), HANDOVER_MS_MAX);
+}
+
+static void print_node_ports(const struct options *options, FILE *out)
+{
+	fprintf(out, "The nodes must reach each other on TCP and UDP %u, and on UDP %u",
+		options->cluster_listen.port, options->data_udp_port);
+	if (options->data_workers > 1)
+		fprintf(out, " to %u", options->data_udp_port + options->data_workers - 1);
+	fputs(".\n", out);
+}
+
+static void print_addresses(const struct first_config *config, uint32_t port, FILE *out)
 {
 	for (uint32_t i = 0; i < config->host_count; i++)
 		fprintf(out, strchr(config->hosts[i], ':') ? "%s[%s]:%u" : "%s%s:%u",
-			i > 0 ? joint : "", config->hosts[i], port);
+			i > 0 ? "," : "", config->hosts[i], port);
+}
+
+static void print_join(const struct first_config *config, FILE *out)
+{
+	char text[OPTION_VALUE_SIZE];
+
+	fputs("[\"", out);
+	for (const char *at = options_value_text(&config->options, "cluster.join", text); *at; at++)
+		fprintf(out, *at == ',' ? "\"%c \"" : "%c", *at);
+	fputs("\"]", out);
 }
 
 static void write_node(const struct first_config *config, FILE *out)
 {
-	fputs("# This is /etc/godwit/godwitd.yaml of every node. godwitd.yaml(5) has all options.\n"
-	      "node:\n"
-	      "  # Each node takes its host name, so these must differ and stay the same.\n"
-	      "  name: auto\n"
-	      "data:\n"
-	      "  # Take the address of the default route's interface, or name one, such as eth1.\n"
-	      "  address: auto\n"
-	      "  # Clients in C and Python have to log in, and then encrypt their requests.\n"
-	      "  clear: refuse\n"
-	      "storage:\n"
-	      "  # Each node has so much for items and replicas. The index comes on top.\n"
-	      "  memory: 1G\n",
-	      out);
+	char text[OPTION_VALUE_SIZE];
+
+	fprintf(out,
+		"# This is /etc/godwit/godwitd.yaml of every node. godwitd.yaml(5) has all "
+		"options.\n"
+		"node:\n"
+		"  # Each node takes its host name, so these must differ and stay the same.\n"
+		"  name: auto\n"
+		"data:\n"
+		"  # Each node takes its own entry of cluster.join, and announces it to clients.\n"
+		"  address: auto\n"
+		"  address_from_join: on\n"
+		"  # Each worker uses up to one CPU, and one UDP port from 7700 on.\n"
+		"  workers: %u\n",
+		config->options.data_workers);
+	if (has_trust(config))
+		fprintf(out,
+			"  # Clients in C and Python need no login, but must be in these "
+			"networks.\n"
+			"  clear: allow\n"
+			"  allow: \"%s\"\n",
+			options_value_text(&config->options, "tcp.allow", text));
+	else
+		fputs("  # Clients in C and Python have to log in, and then encrypt their "
+		      "requests.\n"
+		      "  clear: refuse\n",
+		      out);
+	fprintf(out,
+		"storage:\n"
+		"  # Each node has so much for items and replicas. The index comes on top.\n"
+		"  # At the first start, this and the workers fix the number of partitions.\n"
+		"  memory: %s\n",
+		options_value_text(&config->options, "storage.memory", text));
 	if (config->is_cache)
 		fputs("  # A full node evicts unused items, also locks. Nothing is saved to disk.\n"
 		      "  mode: cache\n",
@@ -43,14 +101,12 @@ static void write_node(const struct first_config *config, FILE *out)
 
 static void write_cluster(const struct first_config *config, FILE *out)
 {
-	fputs("cluster:\n"
-	      "  # The nodes must reach each other on TCP and UDP 7800, and on UDP 7700.\n"
-	      "  listen: \"*:7800\"\n"
-	      "  join: [\"",
-	      out);
-	print_addresses(config, "\", \"", 7800, out);
+	fputs("cluster:\n  # ", out);
+	print_node_ports(&config->options, out);
+	fputs("  listen: \"*:7800\"\n  join: ", out);
+	print_join(config, out);
 	fprintf(out,
-		"\"]\n"
+		"\n"
 		"  # The cluster is created when so many nodes are there.\n"
 		"  expect: %u\n"
 		"  # With this key the nodes know each other, and encrypt what they exchange.\n"
@@ -59,97 +115,226 @@ static void write_cluster(const struct first_config *config, FILE *out)
 		"  copies: 2\n"
 		"  # A stopping node has so long to hand its items over. Raise it with the "
 		"memory.\n"
-		"  handover_ms: 60000\n",
-		config->host_count);
+		"  handover_ms: %u\n",
+		config->host_count, handover_ms(&config->options));
+}
+
+/* The guests and their networks stand in one file, so that no node gets only the former. */
+static void write_access(const struct first_config *config, FILE *out)
+{
+	char text[OPTION_VALUE_SIZE];
+
+	fputs("tls:\n"
+	      "  # The certificate lasts a year. To renew it, run godwitctl secure init\n"
+	      "  # with the directory that has ca.key.\n"
+	      "  certificate_file: /etc/godwit/node.pem\n"
+	      "  key_file: /etc/godwit/node.key\n"
+	      "users:\n"
+	      "  # Clients log in as these users. See godwitctl user add.\n"
+	      "  file: /etc/godwit/users\n",
+	      out);
+	if (has_trust(config))
+		fprintf(out,
+			"  # Without a login, Redis and memcached clients may read and write all "
+			"keys.\n"
+			"  guests: on\n"
+			"tcp:\n"
+			"  # Only these networks may connect. Without this line, everybody could "
+			"write.\n"
+			"  allow: \"%s\"\n",
+			options_value_text(&config->options, "tcp.allow", text));
+	else if (config->is_cache)
+		fputs("tcp:\n", out);
+	if (config->is_cache)
+		fputs("  # Pipelined commands keep their order only for each key, which is "
+		      "faster.\n"
+		      "  order: key\n",
+		      out);
 }
 
 static void write_ports(const struct first_config *config, FILE *out)
 {
+	fputs("admin:\n"
+	      "  # Commands, metrics and the status page use HTTPS only.\n"
+	      "  listen: off\n"
+	      "  tls_listen: \"*:7781\"\n"
+	      "resp:\n"
+	      "  # Standalone Redis clients connect here, at any node.\n"
+	      "  tls_listen: \"*:6380\"\n"
+	      "  # Cluster clients connect here. A cluster cannot get this port later.\n"
+	      "  cluster_tls_listen: \"*:7380\"\n"
+	      "  # MSET and MULTI may name several keys, as the default pipelines of many\n"
+	      "  # libraries do. They are atomic only for each key; off refuses them instead.\n"
+	      "  several_keys: on\n"
+	      "  # php-redis throws at a write to an unsupported type, such as a set.\n"
+	      "  mark_missing_types: on\n",
+	      out);
+	if (has_trust(config))
+		fputs("  # The same clients connect here without TLS.\n"
+		      "  listen: \"*:6379\"\n"
+		      "  cluster_listen: \"*:7379\"\n"
+		      "  # Lua scripts need no login, because the locks of most libraries use "
+		      "them.\n"
+		      "  scripts: on\n",
+		      out);
 	fprintf(out,
-		"tls:\n"
-		"  # The certificate lasts a year. To renew it, run godwitctl secure init\n"
-		"  # with the folder that has ca.key.\n"
-		"  certificate_file: /etc/godwit/node.pem\n"
-		"  key_file: /etc/godwit/node.key\n"
-		"users:\n"
-		"  # All clients log in, and may then run scripts. See godwitctl user add.\n"
-		"  file: /etc/godwit/users\n"
-		"admin:\n"
-		"  # Commands, metrics and the status page use HTTPS only.\n"
-		"  listen: off\n"
-		"  tls_listen: \"*:7781\"\n"
-		"resp:\n"
-		"  # Redis' plain clients connect here, at any node.\n"
-		"  tls_listen: \"*:6380\"\n"
-		"  # Its cluster clients connect here. A cluster cannot get this port later.\n"
-		"  cluster_tls_listen: \"*:7380\"\n"
-		"  # MSET and MULTI may name several keys, as the default pipelines of many\n"
-		"  # libraries do. They are atomic only for each key; off refuses them instead.\n"
-		"  several_keys: on\n"
 		"memcached:\n"
-		"  # memcached's clients connect here, usually at \"*:11212\".\n"
+		"  # memcached clients connect here, usually at \"*:11212\".\n"
 		"  tls_listen: %s\n",
 		config->is_cache ? "\"*:11212\"" : "off");
+	if (has_trust(config) && config->is_cache)
+		fputs("  listen: \"*:11211\"\n", out);
 }
 
-void first_config_write(const struct first_config *config, FILE *out)
+bool first_config_write(const struct first_config *config, FILE *out)
 {
 	write_node(config, out);
 	write_cluster(config, out);
+	write_access(config, out);
 	write_ports(config, out);
+	return true;
 }
 
-/* A node announces its address to cluster clients, but the certificate has only the given hosts. */
-static void print_announced_names(const struct first_config *config, FILE *out)
+bool first_config_write_new_join(const struct first_config *config, FILE *out)
 {
-	const char *heading =
-		"\nRedis' cluster clients accept a node only by its name in the certificate.\n"
-		"For them, add each node's own line under resp: in its godwitd.yaml:\n\n";
+	const struct option_origin origin = options_origin(&config->options, "cluster.join");
+	FILE *in = fopen(origin.source, "re");
+	bool is_written = false;
+	char *line = NULL;
+	size_t size = 0;
 
-	for (uint32_t i = 0; i < config->host_count; i++) {
-		const char *host = config->hosts[i];
+	if (!in)
+		return false;
+	for (uint32_t number = 1; getline(&line, &size, in) > 0; number++) {
+		const char *last = memrchr(line, ']', strcspn(line, "#"));
+		int first = 0;
 
-		if (strchr(host, ':') || !host[strspn(host, "0123456789.")])
-			continue;
-		fprintf(out, "%s    cluster_advertise: %s\n", heading, host);
-		heading = "";
+		sscanf(line, " join: [%n", &first);
+		if (number == origin.line && first > 0 && last && last[1] != ':') {
+			fprintf(out, "%.*s", first - 1, line);
+			print_join(config, out);
+			fputs(last + 1, out);
+			is_written = true;
+		} else {
+			fputs(line, out);
+		}
 	}
+	is_written &= !ferror(in);
+	free(line);
+	fclose(in);
+	return is_written;
+}
+
+static void export_path(const char *variable, const char *folder, const char *name, FILE *out)
+{
+	fprintf(out, "export %s='", variable);
+	for (; *folder; folder++)
+		fprintf(out, *folder == '\'' ? "'\\%c'" : "%c", *folder);
+	fprintf(out, "/%s'\n", name);
+}
+
+bool first_config_write_variables(const struct first_config *config, FILE *out)
+{
+	char folder[PATH_MAX];
+
+	if (!realpath(config->folder, folder))
+		return false;
+	fputs("# A shell that has read this file uses the cluster as the user admin.\n"
+	      "# godwitctl host add writes the file again.\n"
+	      "export GODWIT_ADMIN='",
+	      out);
+	print_addresses(config, config->options.admin_tls_listen.port, out);
+	fputs("'\nexport GODWIT_SERVER='", out);
+	print_addresses(config, config->options.data_udp_port, out);
+	fputs("'\n", out);
+	export_path("GODWIT_CA_FILE", folder, "ca.pem", out);
+	export_path("GODWIT_TOKEN_FILE", folder, "admin.secret", out);
+	return true;
+}
+
+static void print_copy(const char *host, FILE *out)
+{
+	fputs("    scp godwitd.yaml cluster.key node.pem node.key users ", out);
+	fprintf(out, strchr(host, ':') ? "'[%s]:'\n" : "%s:\n", host);
+}
+
+static void print_installation(const char *place, FILE *out)
+{
+	fprintf(out,
+		"\n"
+		"On %s, install the copies and restart the service. Do not type this in\n"
+		"the directory of the originals, which you need later:\n"
+		"\n"
+		"    sudo install -m 644 godwitd.yaml /etc/godwit/\n"
+		"    sudo install -o godwit -m 400 cluster.key node.pem node.key users "
+		"/etc/godwit/\n"
+		"    rm godwitd.yaml cluster.key node.pem node.key users\n"
+		"    sudo systemctl restart godwitd\n"
+		"\n"
+		"Back in that directory, log in as the user admin, and check the cluster:\n"
+		"\n"
+		"    . ./godwitctl.env\n"
+		"    godwitctl cluster check\n"
+		"\n",
+		place);
+}
+
+static void print_trust(const struct first_config *config, FILE *out)
+{
+	char text[OPTION_VALUE_SIZE];
+
+	fprintf(out,
+		"\nClients in %s need no TLS and no login:\n"
+		"Redis clients use port 6379, or 7379 in cluster mode.%s\n"
+		"THE RISK: every program there or on a node can read, change and delete all "
+		"items,\n"
+		"and run Lua scripts. Whoever can read that traffic sees the items. A proxy or\n"
+		"a NAT gateway in that network lets all of its own clients in.\n"
+		"Clients elsewhere are refused, even with a login. Only HTTPS at port 7781\n"
+		"serves any network, and it always needs a login.\n",
+		options_value_text(&config->options, "tcp.allow", text),
+		config->is_cache ? " memcached clients use 11211." : "");
 }
 
 void first_config_print_steps(const struct first_config *config, FILE *out)
 {
+	const struct options *options = &config->options;
+	char text[OPTION_VALUE_SIZE];
+
 	printable_line(out, "The files for a %s of %u nodes with two copies are in %s.",
 		       config->is_cache ? "cache" : "store", config->host_count, config->folder);
-	fputs("Set storage.memory in godwitd.yaml. Then, in that folder, copy these files:\n\n",
-	      out);
-	for (uint32_t i = 0; i < config->host_count; i++) {
-		fputs("    scp godwitd.yaml cluster.key node.pem node.key users ", out);
-		fprintf(out, strchr(config->hosts[i], ':') ? "'[%s]:'\n" : "%s:\n",
-			config->hosts[i]);
-	}
-	print_announced_names(config, out);
-	fputs("\n"
-	      "On each node, install the copies and restart the service. Do not type this in\n"
-	      "the folder of the originals, which you need later:\n"
-	      "\n"
-	      "    sudo install -m 644 godwitd.yaml /etc/godwit/\n"
-	      "    sudo install -o godwit -m 400 cluster.key node.pem node.key users /etc/godwit/\n"
-	      "    rm godwitd.yaml cluster.key node.pem node.key users\n"
-	      "    sudo systemctl restart godwitd\n"
-	      "\n"
-	      "Back in the folder, log in as the user admin, and check the cluster:\n"
-	      "\n"
-	      "    export GODWIT_SERVER=",
-	      out);
-	print_addresses(config, ",", 7700, out);
-	fputs("\n    export GODWIT_ADMIN=", out);
-	print_addresses(config, ",", 7781, out);
-	fputs("\n"
-	      "    export GODWIT_CA_FILE=\"$PWD/ca.pem\" GODWIT_TOKEN_FILE=\"$PWD/admin.secret\"\n"
-	      "    godwitctl cluster check\n"
-	      "\n"
-	      "Give your application ca.pem and app.secret. Its user app may read and write all\n"
-	      "keys. Redis' clients use TLS at port 6380, or at 7380 in cluster mode.\n"
+	fprintf(out,
+		"Each node has %s for items (--memory), and serves on %u of its CPUs "
+		"(--workers).\n",
+		options_value_text(options, "storage.memory", text), options->data_workers);
+	print_node_ports(options, out);
+	fputs("In that directory, copy these files:\n\n", out);
+	for (uint32_t i = 0; i < config->host_count; i++)
+		print_copy(config->hosts[i], out);
+	print_installation("each node", out);
+	fputs("Give your application ca.pem and app.secret. Its user app may read and write all\n"
+	      "keys. Redis clients use TLS at port 6380, or at 7380 in cluster mode.\n"
 	      "Keep ca.key and admin.secret away from the nodes and the application.\n",
+	      out);
+	if (has_trust(config))
+		print_trust(config, out);
+	else if (config->is_cache)
+		fputs("memcached clients use port 11212. Those without TLS or a login need "
+		      "--trust.\n",
+		      out);
+}
+
+void first_config_print_host_steps(const struct first_config *config, const char *host, FILE *out)
+{
+	printable_line(out, "Kept the CA in %s. The renewed certificate also names %s.",
+		       config->folder, host);
+	print_node_ports(&config->options, out);
+	fputs("If you have changed options on the nodes, change them in godwitd.yaml too.\n"
+	      "Then, in that directory, copy these files:\n\n",
+	      out);
+	print_copy(host, out);
+	print_installation("that host", out);
+	fputs("Give the other nodes the same files, so that they find the new one after a\n"
+	      "restart. They need no restart now.\n",
 	      out);
 }

@@ -7,6 +7,10 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "controlplane/config/options.h"
+
+#define FIRST_CONFIG_BUS_PORT 7800u
+#define FIRST_CONFIG_HTTPS_PORT 7781u
 /* cluster.expect takes no more nodes. */
 #define FIRST_CONFIG_HOSTS_MAX 15u
 
@@ -14,13 +18,26 @@ struct first_config {
 	const char *folder;
 	bool is_cache;
 	/* These are names or addresses, without a port. */
-	const char *const *hosts;
+	char hosts[OPTION_ENDPOINT_COUNT_MAX][OPTION_HOST_SIZE];
 	uint32_t host_count;
+	/* It has the memory, the workers, the ports, the hosts as cluster.join, and the trusted networks as tcp.allow. */
+	struct options options;
 };
 
-void first_config_write(const struct first_config *config, FILE *out);
+/* Each writes the text of a file. It returns false if it cannot. */
+typedef bool first_config_writer(const struct first_config *config, FILE *out);
 
-/* Says what to copy where, and how to reach the cluster. */
+bool first_config_write(const struct first_config *config, FILE *out);
+/* Writes godwitctl.env, which a shell reads. The folder must exist. */
+bool first_config_write_variables(const struct first_config *config, FILE *out);
+
+/* Copies the file that the options were loaded from, with their present cluster.join. It fails if that
+ * list is not in brackets on one line of the file.
+ */
+bool first_config_write_new_join(const struct first_config *config, FILE *out);
+
+/* These say what to copy where, for a new cluster and for one more host. */
 void first_config_print_steps(const struct first_config *config, FILE *out);
+void first_config_print_host_steps(const struct first_config *config, const char *host, FILE *out);
 
 #endif

@@ -2,11 +2,13 @@
 /* A file of users is written only if the node's own parser accepts it. */
 #include "controlplane/ctl/setup/secure_files.h"
 
+#include <arpa/inet.h>
 #include <ctype.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
 #include <openssl/pem.h>
+#include <openssl/x509v3.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,10 +18,12 @@
 
 #include "controlplane/config/users_file.h"
 #include "controlplane/ctl/setup/cluster_key.h"
+#include "controlplane/ctl/setup/first_options.h"
 #include "controlplane/util/certificate.h"
 
 #define MODE_SECRET 0600
 #define MODE_PUBLIC 0644
+#define CERTIFIED_HOSTS_MAX 1024u
 
 /* ---- files ---- */
 
@@ -145,6 +149,12 @@ static enum ctl_exit append_line(struct ctl *ctl, struct secret_file *file, cons
 	return CTL_OK;
 }
 
+static enum ctl_exit allow_guests(struct ctl *ctl, struct secret_file *file, const char *comment)
+{
+	return users_file_allows_guests(file->text, file->size) ? CTL_OK
+								: append_line(ctl, file, comment);
+}
+
 static enum ctl_exit drop_lines(struct ctl *ctl, struct secret_file *file, const char *name)
 {
 	const size_t size_before = file->size, name_size = strlen(name);
@@ -242,6 +252,27 @@ static enum ctl_exit put_pem(struct ctl *ctl, const char *folder, const char *na
 	return code;
 }
 
+/* Clients refuse a certificate whenever its CA is not valid. */
+static enum ctl_exit check_dates(struct ctl *ctl, const char *folder, const X509 *authority)
+{
+	time_t end = time(NULL) + (time_t)SECURE_CERTIFICATE_DAYS * 86400;
+
+	if (X509_cmp_current_time(X509_get0_notBefore(authority)) > 0)
+		return command_fail(ctl, CTL_ERROR,
+				    "the CA in %s is not valid yet: check this host's clock",
+				    folder);
+	if (X509_cmp_current_time(X509_get0_notAfter(authority)) < 0)
+		return command_fail(
+			ctl, CTL_ERROR,
+			"the CA in %s has expired: follow \"Replace the CA\" in operations.md",
+			folder);
+	if (X509_cmp_time(X509_get0_notAfter(authority), &end) < 0)
+		command_fail(ctl, CTL_OK,
+			     "warning: the CA expires before the new certificate: follow \"Replace "
+			     "the CA\" in operations.md in time");
+	return CTL_OK;
+}
+
 static enum ctl_exit read_authority(struct ctl *ctl, const char *folder,
 				    struct certificate *authority)
 {
@@ -255,7 +286,7 @@ static enum ctl_exit read_authority(struct ctl *ctl, const char *folder,
 	BIO_free(key);
 	if (authority->x509 && authority->key &&
 	    X509_check_private_key(authority->x509, authority->key))
-		return CTL_OK;
+		return check_dates(ctl, folder, authority->x509);
 	return command_fail(ctl, CTL_ERROR,
 			    "cannot read ca.pem and its key ca.key in %s: name the folder that "
 			    "godwitctl secure init has filled, which has both. An empty folder "
@@ -280,6 +311,57 @@ static enum ctl_exit issue(struct ctl *ctl, const char *folder,
 		code = put_pem(ctl, folder, name, made.x509, key_name ? NULL : made.key);
 	certificate_fini(&made);
 	certificate_fini(&authority);
+	return code;
+}
+
+static enum ctl_exit certify_nodes(struct ctl *ctl, const char *folder, const char *const *hosts,
+				   uint32_t host_count)
+{
+	const struct certificate_request request = { CERTIFICATE_SERVER, "Godwit node",
+						     SECURE_CERTIFICATE_DAYS, hosts, host_count };
+
+	return issue(ctl, folder, &request, "node.pem", "node.key");
+}
+
+/* Returns NULL for a name that is no host. */
+static const char *host_of(const GENERAL_NAME *name, char address[INET6_ADDRSTRLEN])
+{
+	const int size = name->type == GEN_IPADD ? ASN1_STRING_length(name->d.ip) : 0;
+
+	if (size == 4 || size == 16)
+		return inet_ntop(size == 4 ? AF_INET : AF_INET6, ASN1_STRING_get0_data(name->d.ip),
+				 address, INET6_ADDRSTRLEN);
+	return name->type == GEN_DNS ? (const char *)ASN1_STRING_get0_data(name->d.dNSName) : NULL;
+}
+
+static enum ctl_exit certify_host(struct ctl *ctl, const char *folder, const char *added,
+				  const char *dropped)
+{
+	char path[PATH_MAX], addresses[CERTIFIED_HOSTS_MAX][INET6_ADDRSTRLEN];
+	BIO *file = BIO_new_file(join(path, folder, "/", "node.pem"), "r");
+	X509 *former = file ? PEM_read_bio_X509(file, NULL, NULL, "") : NULL;
+	GENERAL_NAMES *names =
+		former ? X509_get_ext_d2i(former, NID_subject_alt_name, NULL, NULL) : NULL;
+	const bool is_read = names && sk_GENERAL_NAME_num(names) < (int)CERTIFIED_HOSTS_MAX;
+	const char *hosts[CERTIFIED_HOSTS_MAX] = { added };
+	uint32_t count = 1;
+	enum ctl_exit code;
+
+	for (int i = 0; is_read && i < sk_GENERAL_NAME_num(names); i++) {
+		const char *host = host_of(sk_GENERAL_NAME_value(names, i), addresses[i]);
+
+		if (host && !first_options_is_same_host(host, added) &&
+		    !(dropped && first_options_is_same_host(host, dropped)))
+			hosts[count++] = host;
+	}
+	code = is_read ? certify_nodes(ctl, folder, hosts, count)
+		       : command_fail(ctl, CTL_ERROR,
+				      "cannot read the hosts of %s: run godwitctl secure init with "
+				      "all hosts first",
+				      path);
+	GENERAL_NAMES_free(names);
+	X509_free(former);
+	BIO_free(file);
 	return code;
 }
 
@@ -332,14 +414,12 @@ bool secure_files_need_authority(const char *folder)
 	       !has_file(folder, "node.pem");
 }
 
-enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char *const *hosts,
-				uint32_t host_count)
+static enum ctl_exit fill_folder(struct ctl *ctl, const char *folder, const char *const *hosts,
+				 uint32_t host_count, const char *users_comment)
 {
 	const struct certificate_request authority = { .use = CERTIFICATE_AUTHORITY,
 						       .name = "Godwit cluster authority",
 						       .days = SECURE_AUTHORITY_DAYS };
-	const struct certificate_request node = { CERTIFICATE_SERVER, "Godwit node",
-						  SECURE_CERTIFICATE_DAYS, hosts, host_count };
 	enum ctl_exit code = CTL_OK;
 
 	if (mkdir(folder, 0700) != 0 && errno != EEXIST)
@@ -348,28 +428,64 @@ enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char 
 	if (secure_files_need_authority(folder))
 		code = issue(ctl, folder, &authority, "ca.pem", "ca.key");
 	if (code == CTL_OK)
-		code = issue(ctl, folder, &node, "node.pem", "node.key");
+		code = certify_nodes(ctl, folder, hosts, host_count);
 	if (code == CTL_OK && !has_file(folder, "cluster.key"))
 		code = make_cluster_key(ctl, folder);
 	if (code == CTL_OK && !has_file(folder, "users"))
-		code = make_user(ctl, folder, "admin", "admin", "\n" USERS_FILE_GUESTS);
+		code = make_user(ctl, folder, "admin", "admin", users_comment);
 	return code;
 }
 
-static enum ctl_exit put_config(struct ctl *ctl, const struct first_config *config)
+enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char *const *hosts,
+				uint32_t host_count)
 {
-	char path[PATH_MAX], *text = NULL;
+	return fill_folder(ctl, folder, hosts, host_count, "\n" USERS_FILE_GUESTS);
+}
+
+/* Returns what 'writer' writes, which the caller frees, or NULL. */
+static char *compose(const struct first_config *config, first_config_writer *writer)
+{
+	char *text = NULL;
 	size_t size;
 	FILE *out = open_memstream(&text, &size);
+	const bool is_written = out && writer(config, out);
+
+	if (out && fclose(out) == 0 && is_written)
+		return text;
+	free(text);
+	return NULL;
+}
+
+/* Writes godwitctl.env, and then 'text' as godwitd.yaml. */
+static enum ctl_exit put_config(struct ctl *ctl, const struct first_config *config,
+				const char *text)
+{
+	char path[PATH_MAX], *variables = compose(config, first_config_write_variables);
 	enum ctl_exit code;
 
-	if (out)
-		first_config_write(config, out);
-	if (out && fclose(out) == 0)
-		code = put_file(ctl, join(path, config->folder, "/", "godwitd.yaml"), text, size,
-				MODE_PUBLIC);
-	else
-		code = command_fail(ctl, CTL_ERROR, "out of memory");
+	if (!variables)
+		return command_fail(ctl, CTL_ERROR, "cannot write godwitctl.env: %s",
+				    strerror(errno));
+	code = put_file(ctl, join(path, config->folder, "/", "godwitctl.env"), variables,
+			strlen(variables), MODE_PUBLIC);
+	free(variables);
+	join(path, config->folder, "/", "godwitd.yaml");
+	return code == CTL_OK ? put_file(ctl, path, text, strlen(text), MODE_PUBLIC) : code;
+}
+
+enum ctl_exit secure_files_add_host(struct ctl *ctl, const struct first_config *config,
+				    const char *added, const char *dropped)
+{
+	char *text = compose(config, first_config_write_new_join);
+	enum ctl_exit code;
+
+	if (!text)
+		return command_fail(ctl, CTL_ERROR,
+				    "nothing was changed: godwitd.yaml needs its list on one line, "
+				    "as in join: [\"a:7800\", \"b:7800\"]");
+	code = certify_host(ctl, config->folder, added, dropped);
+	if (code == CTL_OK)
+		code = put_config(ctl, config, text);
 	free(text);
 	return code;
 }
@@ -377,17 +493,30 @@ static enum ctl_exit put_config(struct ctl *ctl, const struct first_config *conf
 /* The configuration is written last, so a run that has failed can be repeated. */
 enum ctl_exit secure_files_init_cluster(struct ctl *ctl, const struct first_config *config)
 {
-	char path[PATH_MAX];
+	const char *hosts[OPTION_ENDPOINT_COUNT_MAX];
+	char path[PATH_MAX], *text;
 	enum ctl_exit code;
 
 	if (access(join(path, config->folder, "/", "godwitd.yaml"), F_OK) == 0)
 		return command_fail(
 			ctl, CTL_NO,
 			"nothing was changed, because %s exists: choose another folder, or move "
-			"that file away. For a new certificate, run godwitctl secure init",
+			"that file away. For a new certificate, run godwitctl secure init, and for "
+			"a new node godwitctl host add",
 			path);
-	code = secure_files_init(ctl, config->folder, config->hosts, config->host_count);
+	for (uint32_t i = 0; i < config->host_count; i++)
+		hosts[i] = config->hosts[i];
+	code = fill_folder(ctl, config->folder, hosts, config->host_count,
+			   "\n" USERS_FILE_GUESTS_OF_INIT);
+	if (code == CTL_OK && config->options.memcached_allow.count > 0)
+		code = change_users(ctl, join(path, config->folder, "/", "users"), allow_guests,
+				    USERS_FILE_GUESTS_OF_INIT);
 	if (code == CTL_OK && !has_file(config->folder, "app.secret"))
 		code = make_user(ctl, config->folder, "app", "write", "");
-	return code == CTL_OK ? put_config(ctl, config) : code;
+	if (code != CTL_OK)
+		return code;
+	text = compose(config, first_config_write);
+	code = text ? put_config(ctl, config, text) : command_fail(ctl, CTL_ERROR, "out of memory");
+	free(text);
+	return code;
 }

@@ -44,6 +44,7 @@ static void lines_become_users(void)
 		  !may(ann, USER_ADMIN, "a:"));
 	CU_ASSERT(!may(&users->items[1], USER_READ, "a:") &&
 		  !user_may_use_all_keys(ann, USER_READ));
+	CU_ASSERT_PTR_NOT_NULL(strstr(parse("bob\u00a0read certificate"), "no-break space"));
 }
 
 static void each_byte_of_a_prefix_counts(void)

@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Sets the options as a node would, so that init writes no value that a node refuses. */
+#include "controlplane/ctl/setup/first_options.h"
+
+#include <string.h>
+
+#include "controlplane/config/option_value.h"
+
+static bool set(struct ctl *ctl, struct options *options, const char *key, const char *text)
+{
+	return options_set(options, key, text, (struct option_origin){ "godwitctl", 0 },
+			   ctl->err) == 0;
+}
+
+/* Appends to a list, which keeps the place in its file. */
+static bool append(struct ctl *ctl, struct options *options, const char *key, const char *text)
+{
+	const struct option_origin origin = options_origin(options, key);
+	char former[OPTION_VALUE_SIZE], all[2 * OPTION_VALUE_SIZE];
+	const bool is_empty = strcmp(options_value_text(options, key, former), "none") == 0;
+
+	snprintf(all, sizeof(all), "%s,%s", former, text);
+	return options_set(options, key, is_empty ? text : all, origin, ctl->err) == 0;
+}
+
+/* An empty tcp.allow admits everybody, so an unset variable of a script must not lead to one. */
+static enum ctl_exit trust(struct ctl *ctl, struct options *options, const char *text)
+{
+	const struct option_networks *networks = &options->memcached_allow;
+	bool is_limited = append(ctl, options, "tcp.allow", text) && networks->count > 0;
+
+	for (uint32_t i = 0; i < networks->count; i++)
+		is_limited &= networks->items[i].prefix > 0;
+	return is_limited ? CTL_OK
+			  : command_usage(ctl,
+					  "--trust '%s': name only the network of your clients, "
+					  "such as 10.0.0.0/24",
+					  text);
+}
+
+enum ctl_exit first_options_take(struct ctl *ctl, struct first_config *config, int *argc,
+				 char **argv)
+{
+	const char *memory = command_take_option(argc, argv, "--memory");
+	const char *workers = command_take_option(argc, argv, "--workers");
+	struct options *options = &config->options;
+	enum ctl_exit code = CTL_OK;
+	const char *network;
+
+	options_init(options);
+	options->cluster_listen.port = FIRST_CONFIG_BUS_PORT;
+	options->admin_tls_listen.port = FIRST_CONFIG_HTTPS_PORT;
+	if ((memory && !set(ctl, options, "storage.memory", memory)) ||
+	    (workers && !set(ctl, options, "data.workers", workers)))
+		return CTL_USAGE;
+	while (code == CTL_OK && (network = command_take_option(argc, argv, "--trust")))
+		code = trust(ctl, options, network);
+	return code;
+}
+
+/* ---- hosts ---- */
+
+static bool read_address(struct node_address *address, const char *host)
+{
+	return node_address_parse_host(address, host, host + strlen(host));
+}
+
+bool first_options_is_address(const char *host)
+{
+	return read_address(&(struct node_address){ 0 }, host);
+}
+
+bool first_options_is_same_host(const char *one, const char *other)
+{
+	struct node_address a = { 0 }, b = { 0 };
+
+	return read_address(&a, one) && read_address(&b, other) ? node_address_same_host(&a, &b)
+								: strcasecmp(one, other) == 0;
+}
+
+static bool list_host(struct ctl *ctl, struct first_config *config, const char *host, uint32_t port)
+{
+	char entry[OPTION_VALUE_SIZE];
+
+	if (!append(ctl, &config->options, "cluster.join",
+		    node_address_join(host, (uint16_t)port, entry, sizeof(entry))))
+		return false;
+	snprintf(config->hosts[config->host_count++], OPTION_HOST_SIZE, "%s", host);
+	return true;
+}
+
+/* Whether a node can list the host, and take it as its address or announce it as its name. */
+static bool suits_a_node(struct ctl *ctl, const char *host)
+{
+	const char *key =
+		first_options_is_address(host) ? "data.address" : "resp.cluster_advertise";
+	char entry[OPTION_VALUE_SIZE];
+	struct options node;
+
+	options_init(&node);
+	node_address_join(host, FIRST_CONFIG_BUS_PORT, entry, sizeof(entry));
+	return set(ctl, &node, "data.port.kind", "socket") && set(ctl, &node, key, host) &&
+	       options_check(&node, ctl->err) == 0 && set(ctl, &node, "cluster.join", entry);
+}
+
+enum ctl_exit first_options_add_host(struct ctl *ctl, struct first_config *config, const char *host)
+{
+	const struct option_endpoints *join = &config->options.cluster_join;
+	struct node_address address = { 0 };
+
+	if (!suits_a_node(ctl, host))
+		return command_usage(ctl, "'%s': expected the address or the name of one node",
+				     host);
+	if (join->count > 0 && read_address(&address, host) &&
+	    node_address_family(&address) != node_address_family(&join->items[0]))
+		return command_usage(ctl, "'%s': the nodes must all use IPv4, or all IPv6", host);
+	for (uint32_t i = 0; i < config->host_count; i++) {
+		if (first_options_is_same_host(config->hosts[i], host))
+			return CTL_OK;
+	}
+	if (config->host_count == OPTION_ENDPOINT_COUNT_MAX)
+		return command_fail(
+			ctl, CTL_OK,
+			"cluster.join is full, so set resp.cluster_advertise: %s on the new node",
+			host);
+	return list_host(ctl, config, host, config->options.cluster_listen.port) ? CTL_OK
+										 : CTL_USAGE;
+}
+
+enum ctl_exit first_options_load(struct ctl *ctl, struct first_config *config, const char *path,
+				 const char *dropped)
+{
+	struct options *options = &config->options;
+	struct option_endpoints join;
+
+	options_init(options);
+	if (options_load(options, path, ctl->err) != 0 ||
+	    !options_origin(options, "cluster.join").source)
+		return command_fail(ctl, CTL_ERROR,
+				    "nothing was changed: name the directory that godwitctl init "
+				    "has filled, or . inside it");
+	join = options->cluster_join;
+	options->cluster_join = (struct option_endpoints){ 0 };
+	for (uint32_t i = 0; i < join.count + join.host_count; i++) {
+		struct option_host entry = { .port = join.items[i].port };
+
+		if (i < join.count)
+			node_address_format_host(&join.items[i], entry.name);
+		else
+			entry = join.hosts[i - join.count];
+		if (dropped && first_options_is_same_host(entry.name, dropped))
+			dropped = NULL;
+		else if (!list_host(ctl, config, entry.name, entry.port))
+			return CTL_ERROR;
+	}
+	return dropped ? command_fail(ctl, CTL_NO, "%s is not in cluster.join of %s", dropped, path)
+		       : CTL_OK;
+}
