@@ -273,6 +273,18 @@ test_a_cluster_without_slots_switches_to_cluster_clients_and_back() {
 	expect_equal "values of the old cluster" "$(seq -f 'get key:%g' 50 | redis_as_admin -p 6380)" "$(seq 50)"
 }
 
+test_a_node_that_starts_anew_keeps_its_entry() {
+	NODE_DEFAULTS+=(--set cluster.insecure_bus=on --set cluster.probe_ms=100)
+	net_create a
+	node_start a/a --set node.name=a --set data.address=127.0.0.2/8 --set admin.listen=off --set cluster.listen=127.0.0.2:7800 \
+		--set cluster.bootstrap=on --set storage.slots=on --set storage.partitions=128
+	node_start a/b --set node.name=b --set data.address=127.0.0.1/8 --set data.address_from_join=on --set cluster.listen=127.0.0.1:7800 \
+		--set cluster.join=localhost:7800 --set resp.cluster_listen=7379
+	ctl a cluster join 127.0.0.2:7800 >"$WORK/output"
+	wait_until 30 has_shares "64 64" ctl a
+	expect_match "the announced host" "$(in_net a redis-cli -p 7379 cluster slots)" localhost
+}
+
 health() {
 	in_net "$1" curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:7780/v1/health
 }

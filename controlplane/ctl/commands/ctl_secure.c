@@ -295,15 +295,16 @@ static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 }
 
 const struct command commands_secure[] = {
-	{ "init", "FOLDER --store|--cache [--memory SIZE] [--workers N] [--trust NETWORK] HOST...",
+	{ "init", "FOLDER --store|--cache [OPTION...] HOST...",
 	  "write the secrets and the configuration of a new cluster",
 	  "The cluster has TLS, users and two copies. Each HOST is the address or the name of one "
 	  "node. The command says what to copy where.\n"
 	  "A store keeps its items and saves snapshots. A cache evicts when it is full, and also "
 	  "opens memcached's port.\n"
-	  "--memory is each node's room for items (1G), and --workers its number of serving "
+	  "--memory SIZE is each node's room for items (1G), and --workers N its number of serving "
 	  "threads (1). The partitions, the UDP ports and the time to stop follow from them.\n"
-	  "--trust lets clients in a network such as 10.0.0.0/24 read and write all keys without "
+	  "--trust NETWORK lets clients in a network such as 10.0.0.0/24 read and write all keys "
+	  "without "
 	  "TLS or a login. Other networks can then use only HTTPS. It may be repeated.\n"
 	  "Secrets that the folder has are kept, and a godwitd.yaml is never replaced.\n",
 	  run_init_cluster, COMMAND_CHANGES },
