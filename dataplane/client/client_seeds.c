@@ -2,44 +2,27 @@
 /* Parses the application's list of servers, and resolves their names. */
 #include "dataplane/client/client_seeds.h"
 
-#include <ctype.h>
 #include <string.h>
+
+#include "dataplane/wire/wire_text_value.h"
 
 /* The next DNS look-up waits for PAUSE_US plus PAUSE_FACTOR times the duration of the last one. */
 #define PAUSE_US 500000u
 #define PAUSE_FACTOR 3u
 
-static bool read_one(struct client_seeds *seeds, const char *text, size_t size,
-		     uint16_t port_default)
-{
-	struct client_seed *seed = &seeds->named[seeds->named_count];
-	char one[CLIENT_HOST_SIZE_MAX + 6];
-
-	while (size && isspace((unsigned char)*text))
-		text++, size--;
-	while (size && isspace((unsigned char)text[size - 1]))
-		size--;
-	if (seeds->named_count == CLIENT_SEED_COUNT_MAX || size >= sizeof(one))
-		return false;
-	memcpy(one, text, size);
-	one[size] = '\0';
-	seeds->named_count++;
-	seed->port = port_default;
-	return node_address_split(one, one + size, seed->host, sizeof(seed->host), &seed->port);
-}
-
 bool client_seeds_read(struct client_seeds *seeds, const char *text, uint16_t port_default)
 {
 	*seeds = (struct client_seeds){ 0 };
-	for (;;) {
-		size_t size = strcspn(text, ",");
+	for (struct text_list list = { .rest = text }; text_list_next(&list);) {
+		struct client_seed seed = { .port = port_default };
 
-		if (!read_one(seeds, text, size, port_default))
+		if (seeds->named_count == CLIENT_SEED_COUNT_MAX ||
+		    !node_address_split(list.entry, list.entry + list.size, seed.host,
+					sizeof(seed.host), &seed.port))
 			return false;
-		if (!text[size])
-			return true;
-		text += size + 1;
+		seeds->named[seeds->named_count++] = seed;
 	}
+	return true;
 }
 
 static void add(struct client_seeds *seeds, struct node_address address)

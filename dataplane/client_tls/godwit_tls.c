@@ -17,14 +17,15 @@
 
 #include "dataplane/crypto/crypto_client_access.h"
 #include "dataplane/wire/wire_node_address.h"
+#include "dataplane/wire/wire_text_value.h"
 
 #define ADMINS_MAX 16u
 #define HOST_SIZE 256u
 /* The HTTP request and its reply must each fit this many bytes. */
 #define TEXT_SIZE 8192u
-/* A node that sends nothing for this long is given up, so that the next one is asked before the
- * client's time-out.
- */
+/* If a node sends nothing for this long, the next one is asked too. */
+#define HEAD_START_MS_MAX 200u
+/* A node that sends nothing for this long is given up. */
 #define SILENCE_MS_MAX 1000u
 #define EXCHANGE_MS_MAX 10000u
 #define PAUSE_MS_COUNTED 100u
@@ -32,34 +33,12 @@
 struct admin {
 	char host[HOST_SIZE];
 	uint16_t port;
-};
-
-struct tls_login {
-	/* This must be the first member, because login_of() casts its address. */
-	struct godwit_security security;
-	struct seal_cipher *cipher;
-	struct admin admins[ADMINS_MAX];
-	uint32_t admin_count;
-	/* This is the index of the node that is being asked, or has answered last. */
-	uint32_t admin_at;
-	/* This many nodes have failed in the present attempt to fetch a ticket. */
-	uint32_t failures;
-	/* This many attempts to fetch a ticket have failed at all nodes. */
-	uint32_t rounds;
-	/* The login at one of the nodes has failed with GODWIT_DENIED in the present fetch of a
-	 * ticket.
-	 */
-	bool is_denied;
-	char *secret, *ca_file, *cert_file, *key_file;
-	uint32_t lifetime_s;
-	char error[512];
 
 	/* This is the TLS connection of the running request for a ticket, or NULL. The fields below
 	 * belong to that request.
 	 */
 	SSL *ssl;
 	int fd;
-	pid_t process;
 	uint64_t stepped_ms;
 	/* The request for a ticket has taken this long. A pause between calls of fetch() adds at
 	 * most PAUSE_MS_COUNTED.
@@ -69,6 +48,29 @@ struct tls_login {
 	bool has_asked;
 	size_t size;
 	char text[TEXT_SIZE];
+};
+
+struct tls_login {
+	/* This must be the first member, because login_of() casts its address. */
+	struct godwit_security security;
+	struct seal_cipher *cipher;
+	struct admin admins[ADMINS_MAX];
+	uint32_t admin_count;
+	/* This is the index of the node that has answered last. Each fetch begins with it. */
+	uint32_t admin_at;
+	/* This many nodes have been asked in the present attempt to fetch a ticket. */
+	uint32_t asked;
+	/* This many attempts to fetch a ticket have failed at all nodes. */
+	uint32_t rounds;
+	/* The login at one of the nodes has failed with GODWIT_DENIED in the present fetch of a
+	 * ticket.
+	 */
+	bool is_denied;
+	char *secret, *ca_file, *cert_file, *key_file;
+	uint32_t lifetime_s;
+	char error[512];
+	/* This process has opened the connections. */
+	pid_t process;
 };
 
 static struct tls_login *login_of(struct godwit_security *security)
@@ -112,10 +114,9 @@ static bool open_text(struct godwit_security *security, const void *key, uint8_t
 /* ---- the connection ---- */
 
 /* Writes 'reason' to login->error, unless that would hide an earlier denial. Returns 'status'. */
-static enum godwit_status fail(struct tls_login *login, enum godwit_status status,
-			       const char *reason)
+static enum godwit_status fail(struct tls_login *login, const struct admin *admin,
+			       enum godwit_status status, const char *reason)
 {
-	const struct admin *admin = &login->admins[login->admin_at];
 	char name[HOST_SIZE + 8];
 
 	if (status == GODWIT_DENIED || !login->is_denied)
@@ -168,90 +169,88 @@ static SSL_CTX *create_context(struct tls_login *login)
 /* Begins to connect. If the name has several addresses, each failed fetch moves on to the next. An
  * address that fails at once is skipped.
  */
-static enum godwit_status connect_to(struct tls_login *login, const struct admin *admin)
+static enum godwit_status connect_to(struct tls_login *login, struct admin *admin)
 {
 	struct node_address all[ADMINS_MAX];
 	const int count = node_address_look_up(admin->host, all, ADMINS_MAX);
 	int error = 0;
 
 	if (count < 0)
-		return fail(login, GODWIT_NO_SERVER, gai_strerror(count));
+		return fail(login, admin, GODWIT_NO_SERVER, gai_strerror(count));
 	for (uint32_t i = 0; i < (uint32_t)count; i++) {
 		const struct node_address address = node_address_of_ip(
 			all[(login->rounds + i) % (uint32_t)count].ip, admin->port);
 
-		login->fd = node_address_socket(&address, SOCK_STREAM | SOCK_NONBLOCK);
-		error = login->fd < 0 || node_address_connect(login->fd, &address) < 0 ? errno : 0;
+		admin->fd = node_address_socket(&address, SOCK_STREAM | SOCK_NONBLOCK);
+		error = admin->fd < 0 || node_address_connect(admin->fd, &address) < 0 ? errno : 0;
 		if (error == 0 || error == EINPROGRESS)
 			break;
-		if (login->fd >= 0)
-			close(login->fd);
-		login->fd = -1;
+		if (admin->fd >= 0)
+			close(admin->fd);
+		admin->fd = -1;
 	}
-	if (login->fd < 0)
-		return fail(login, GODWIT_NO_SERVER, strerror(error));
-	setsockopt(login->fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int));
+	if (admin->fd < 0)
+		return fail(login, admin, GODWIT_NO_SERVER, strerror(error));
+	setsockopt(admin->fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int));
 	return GODWIT_BUSY;
 }
 
-static enum godwit_status begin(struct tls_login *login)
+static enum godwit_status begin(struct tls_login *login, struct admin *admin)
 {
-	const struct admin *admin = &login->admins[login->admin_at];
 	SSL_CTX *context = create_context(login);
 	SSL *ssl;
 
 	if (!context)
 		return GODWIT_DENIED;
-	ssl = login->ssl = SSL_new(context);
+	ssl = admin->ssl = SSL_new(context);
 	SSL_CTX_free(context);
 	if (ssl)
 		SSL_set_bio(ssl, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
 	if (!ssl || !SSL_get_rbio(ssl) || !SSL_get_wbio(ssl) ||
 	    !(X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), admin->host) ||
 	      (SSL_set1_host(ssl, admin->host) && SSL_set_tlsext_host_name(ssl, admin->host))))
-		return fail(login, GODWIT_NO_MEMORY, "out of memory");
+		return fail(login, admin, GODWIT_NO_MEMORY, "out of memory");
 	SSL_set_connect_state(ssl);
-	login->process = getpid();
-	login->stepped_ms = now_ms();
-	login->waited_ms = 0;
+	admin->stepped_ms = now_ms();
+	admin->waited_ms = 0;
 	return connect_to(login, admin);
 }
 
 /* Closes the HTTPS connection. It sends nothing, so a child process may close its parent's. */
-static void end(struct tls_login *login)
+static void end(struct admin *admin)
 {
-	SSL_free(login->ssl);
-	if (login->fd >= 0)
-		close(login->fd);
-	explicit_bzero(login->text, sizeof(login->text));
-	login->ssl = NULL;
-	login->fd = -1;
-	login->is_heard = login->has_asked = false;
-	login->size = 0;
+	SSL_free(admin->ssl);
+	if (admin->fd >= 0)
+		close(admin->fd);
+	explicit_bzero(admin->text, sizeof(admin->text));
+	admin->ssl = NULL;
+	admin->fd = -1;
+	admin->is_heard = admin->has_asked = false;
+	admin->size = 0;
 }
 
 /* take_in() and give_out() move bytes between the socket and OpenSSL. They return 0, or the errno
  * that has ended the connection.
  */
-static int take_in(struct tls_login *login)
+static int take_in(struct admin *admin)
 {
 	char bytes[4 * TEXT_SIZE];
-	ssize_t size = recv(login->fd, bytes, sizeof(bytes), 0);
+	ssize_t size = recv(admin->fd, bytes, sizeof(bytes), 0);
 
 	if (size < 0)
 		return errno == EAGAIN || errno == EINTR ? 0 : errno;
-	login->is_heard = true;
-	return size > 0 && BIO_write(SSL_get_rbio(login->ssl), bytes, (int)size) == size ? 0
+	admin->is_heard = true;
+	return size > 0 && BIO_write(SSL_get_rbio(admin->ssl), bytes, (int)size) == size ? 0
 											 : EPIPE;
 }
 
-static int give_out(const struct tls_login *login)
+static int give_out(const struct admin *admin)
 {
-	BIO *out = SSL_get_wbio(login->ssl);
+	BIO *out = SSL_get_wbio(admin->ssl);
 	char *bytes, sent[TEXT_SIZE];
 	const size_t waiting = (size_t)BIO_get_mem_data(out, &bytes);
 	ssize_t size =
-		waiting ? send(login->fd, bytes, MIN(waiting, sizeof(sent)), MSG_NOSIGNAL) : 0;
+		waiting ? send(admin->fd, bytes, MIN(waiting, sizeof(sent)), MSG_NOSIGNAL) : 0;
 
 	if (size > 0)
 		BIO_read(out, sent, (int)size);
@@ -260,23 +259,22 @@ static int give_out(const struct tls_login *login)
 
 /* ---- HTTP ---- */
 
-static int ask(struct tls_login *login)
+static int ask(const struct tls_login *login, struct admin *admin)
 {
-	const struct admin *admin = &login->admins[login->admin_at];
 	char body[32], name[HOST_SIZE + 8];
 	int size;
 
 	snprintf(body, sizeof(body), "{\"lifetime_s\": %u}", login->lifetime_s);
-	size = snprintf(login->text, sizeof(login->text),
+	size = snprintf(admin->text, sizeof(admin->text),
 			"POST /v1/tickets HTTP/1.0\r\nHost: %s\r\n%s%s%sContent-Type: "
 			"application/json\r\nContent-Length: %zu\r\n\r\n%s",
 			node_address_join(admin->host, admin->port, name, sizeof(name)),
 			login->secret ? "Authorization: Bearer " : "",
 			login->secret ? login->secret : "", login->secret ? "\r\n" : "",
 			strlen(body), body);
-	size = SSL_write(login->ssl, login->text, size);
-	explicit_bzero(login->text, sizeof(login->text));
-	login->has_asked = size > 0;
+	size = SSL_write(admin->ssl, admin->text, size);
+	explicit_bzero(admin->text, sizeof(admin->text));
+	admin->has_asked = size > 0;
 	return size;
 }
 
@@ -303,10 +301,10 @@ static uint32_t read_hex(const char *text, uint8_t *bytes, size_t room)
 	return size <= room ? (uint32_t)size : 0;
 }
 
-static enum godwit_status read_reply(struct tls_login *login, const char *body,
-				     struct godwit_ticket *ticket)
+static enum godwit_status read_reply(struct tls_login *login, const struct admin *admin,
+				     const char *body, struct godwit_ticket *ticket)
 {
-	const long status = strtol(login->text + strcspn(login->text, " "), NULL, 10);
+	const long status = strtol(admin->text + strcspn(admin->text, " "), NULL, 10);
 	const char *message = value_of(body, "\"message\"");
 	char reason[200];
 
@@ -320,7 +318,7 @@ static enum godwit_status read_reply(struct tls_login *login, const char *body,
 		message = "no user of its users.file has this secret or certificate";
 	snprintf(reason, sizeof(reason), "it answered %ld: %.*s", status,
 		 (int)strcspn(message, "\"\r\n\033"), message);
-	return fail(login, status >= 400 && status < 500 ? GODWIT_DENIED : GODWIT_NO_SERVER,
+	return fail(login, admin, status >= 400 && status < 500 ? GODWIT_DENIED : GODWIT_NO_SERVER,
 		    reason);
 }
 
@@ -337,33 +335,79 @@ static bool is_complete(const char *body)
 	return false;
 }
 
-static enum godwit_status step(struct tls_login *login, struct godwit_ticket *ticket)
+static enum godwit_status step(struct tls_login *login, struct admin *admin,
+			       struct godwit_ticket *ticket)
 {
-	int broken = take_in(login);
-	int result = login->has_asked ? 1 : ask(login);
+	int broken = take_in(admin);
+	int result = admin->has_asked ? 1 : ask(login, admin);
 	const char *body;
 
-	while (result > 0 && (result = SSL_read(login->ssl, login->text + login->size,
-						(int)(sizeof(login->text) - 1 - login->size))) > 0)
-		login->size += (size_t)result;
-	body = strstr(login->text, "\r\n\r\n");
+	while (result > 0 && (result = SSL_read(admin->ssl, admin->text + admin->size,
+						(int)(sizeof(admin->text) - 1 - admin->size))) > 0)
+		admin->size += (size_t)result;
+	body = strstr(admin->text, "\r\n\r\n");
 	if (body && is_complete(body))
-		return read_reply(login, body, ticket);
-	if (SSL_get_verify_result(login->ssl) != X509_V_OK)
-		return fail(login, GODWIT_DENIED,
-			    X509_verify_cert_error_string(SSL_get_verify_result(login->ssl)));
-	if (SSL_get_error(login->ssl, result) != SSL_ERROR_WANT_READ)
-		return fail(login, ERR_peek_error() ? GODWIT_DENIED : GODWIT_NO_SERVER,
+		return read_reply(login, admin, body, ticket);
+	if (SSL_get_verify_result(admin->ssl) != X509_V_OK)
+		return fail(login, admin, GODWIT_DENIED,
+			    X509_verify_cert_error_string(SSL_get_verify_result(admin->ssl)));
+	if (SSL_get_error(admin->ssl, result) != SSL_ERROR_WANT_READ)
+		return fail(login, admin, ERR_peek_error() ? GODWIT_DENIED : GODWIT_NO_SERVER,
 			    reason_of_openssl());
 	if (!broken)
-		broken = give_out(login);
-	login->waited_ms += MIN(now_ms() - login->stepped_ms, PAUSE_MS_COUNTED);
-	login->stepped_ms = now_ms();
-	if (!broken && login->waited_ms > (login->is_heard ? EXCHANGE_MS_MAX : SILENCE_MS_MAX))
+		broken = give_out(admin);
+	admin->waited_ms += MIN(now_ms() - admin->stepped_ms, PAUSE_MS_COUNTED);
+	admin->stepped_ms = now_ms();
+	if (!broken && admin->waited_ms > (admin->is_heard ? EXCHANGE_MS_MAX : SILENCE_MS_MAX))
 		broken = ETIMEDOUT;
 	if (broken == EPIPE)
-		return fail(login, GODWIT_NO_SERVER, "the connection was closed");
-	return broken ? fail(login, GODWIT_NO_SERVER, strerror(broken)) : GODWIT_BUSY;
+		return fail(login, admin, GODWIT_NO_SERVER, "the connection was closed");
+	return broken ? fail(login, admin, GODWIT_NO_SERVER, strerror(broken)) : GODWIT_BUSY;
+}
+
+static struct admin *admin_in_turn(struct tls_login *login, uint32_t turn)
+{
+	return &login->admins[(login->admin_at + turn) % login->admin_count];
+}
+
+static void end_fetch(struct tls_login *login)
+{
+	while (login->asked > 0)
+		end(admin_in_turn(login, --login->asked));
+	login->is_denied = false;
+}
+
+/* Returns whether each running request has had its head start. However many nodes are silent, all
+ * are asked within SILENCE_MS_MAX. A slow node can still win, because its request goes on.
+ */
+static bool is_next_due(struct tls_login *login)
+{
+	const uint32_t head_start_ms = MIN(HEAD_START_MS_MAX, SILENCE_MS_MAX / login->admin_count);
+
+	for (uint32_t turn = 0; turn < login->asked; turn++) {
+		const struct admin *admin = admin_in_turn(login, turn);
+
+		if (admin->ssl &&
+		    admin->waited_ms < (admin->is_heard ? SILENCE_MS_MAX / 2 : head_start_ms))
+			return false;
+	}
+	return login->asked < login->admin_count;
+}
+
+/* Begins or continues the request to one node. Returns whether it has brought a ticket. */
+static bool advance(struct tls_login *login, struct admin *admin, struct godwit_ticket *ticket)
+{
+	enum godwit_status status;
+
+	ERR_clear_error();
+	status = admin->ssl ? GODWIT_BUSY : begin(login, admin);
+	if (status == GODWIT_BUSY)
+		status = step(login, admin, ticket);
+	ERR_clear_error();
+	if (status != GODWIT_BUSY)
+		end(admin);
+	login->is_denied |= status == GODWIT_DENIED;
+	return status == GODWIT_OK;
 }
 
 /* Advances the fetch of a ticket. Returns GODWIT_BUSY while it runs, GODWIT_OK with '*ticket', or
@@ -372,50 +416,51 @@ static enum godwit_status step(struct tls_login *login, struct godwit_ticket *ti
 static enum godwit_status fetch(struct godwit_security *security, struct godwit_ticket *ticket)
 {
 	struct tls_login *login = login_of(security);
-	enum godwit_status status = GODWIT_BUSY;
+	enum godwit_status status;
+	bool is_running = false;
+	uint32_t new_turn;
 
-	ERR_clear_error();
 	if (login->process != getpid())
-		end(login);
-	if (!login->ssl)
-		status = begin(login);
-	if (status == GODWIT_BUSY)
-		status = step(login, ticket);
-	ERR_clear_error();
-	if (status == GODWIT_BUSY)
-		return status;
-	end(login);
-	if (status == GODWIT_OK) {
-		login->error[0] = '\0';
-	} else {
-		login->is_denied |= status == GODWIT_DENIED;
-		login->admin_at = (login->admin_at + 1) % login->admin_count;
-		if (++login->failures < login->admin_count)
-			return GODWIT_BUSY;
-		login->rounds++;
-		status = login->is_denied ? GODWIT_DENIED : GODWIT_NO_SERVER;
+		end_fetch(login);
+	login->process = getpid();
+	new_turn = login->asked;
+	login->asked += is_next_due(login);
+	for (uint32_t turn = 0; turn < login->asked; turn++) {
+		struct admin *admin = admin_in_turn(login, turn);
+
+		if ((admin->ssl || turn == new_turn) && advance(login, admin, ticket)) {
+			end_fetch(login);
+			login->admin_at = (uint32_t)(admin - login->admins);
+			login->error[0] = '\0';
+			return GODWIT_OK;
+		}
+		is_running |= admin->ssl != NULL;
 	}
-	login->failures = 0;
-	login->is_denied = false;
+	if (is_running || login->asked < login->admin_count)
+		return GODWIT_BUSY;
+	status = login->is_denied ? GODWIT_DENIED : GODWIT_NO_SERVER;
+	login->rounds++;
+	end_fetch(login);
 	return status;
 }
 
 /* ---- creating and destroying ---- */
 
-static bool read_admins(struct tls_login *login, const char *at)
+static bool read_admins(struct tls_login *login, const char *text)
 {
-	for (; at && login->admin_count < ADMINS_MAX; at += strcspn(at, ",") + 1) {
-		struct admin *admin = &login->admins[login->admin_count++];
+	struct text_list list = { .rest = text, .is_loose = true };
 
-		at += strncasecmp(at, "https://", 8) == 0 ? 8 : 0;
+	while (login->admin_count < ADMINS_MAX && text_list_next(&list)) {
+		struct admin *admin = &login->admins[login->admin_count++];
+		const char *at = list.entry + (strncasecmp(list.entry, "https://", 8) == 0 ? 8 : 0);
+
+		admin->fd = -1;
 		admin->port = GODWIT_ADMIN_PORT_DEFAULT;
-		if (!node_address_split(at, at + strcspn(at, "/, \r\n"), admin->host,
-					sizeof(admin->host), &admin->port))
+		if (!node_address_split(at, MIN(at + strcspn(at, "/"), list.entry + list.size),
+					admin->host, sizeof(admin->host), &admin->port))
 			return false;
-		if (!strchr(at, ','))
-			return true;
 	}
-	return false;
+	return login->admin_count > 0;
 }
 
 static bool copy(char **to, const char *from)
@@ -426,14 +471,16 @@ static bool copy(char **to, const char *from)
 /* Returns what is wrong with the given login, or NULL. */
 static const char *check(struct tls_login *login, const struct godwit_login *given)
 {
+	const char *line_end = given->secret ? strpbrk(given->secret, "\r\n") : NULL;
+
 	if (!read_admins(login, given->admin))
-		return "admin: expected 1 to 16 HTTPS addresses as HOST[:PORT], separated by "
-		       "commas";
+		return "admin: expected HTTPS addresses as HOST[:PORT], separated by commas";
 	if (!given->secret && !given->cert_file)
 		return "a login needs a user's secret or a certificate";
-	if (given->secret &&
-	    (strpbrk(given->secret, "\r\n") || strlen(given->secret) > TEXT_SIZE / 2))
-		return "the secret is too long, or has the end of a line in it";
+	if (line_end && line_end[strspn(line_end, "\r\n")])
+		return "the secret has more than one line";
+	if (given->secret && strlen(given->secret) > TEXT_SIZE / 2)
+		return "the secret is too long";
 	return given->lifetime_s > TICKET_LIFETIME_S_MAX ? "lifetime_s: expected at most 3600"
 							 : NULL;
 }
@@ -451,7 +498,6 @@ enum godwit_status godwit_tls_create(struct godwit_security **security,
 		return GODWIT_NO_MEMORY;
 	login->security =
 		(struct godwit_security){ fetch, create_key, destroy_key, seal_text, open_text };
-	login->fd = -1;
 	if (given)
 		memcpy(&all, given, MIN(given->struct_size, sizeof(all)));
 	mistake = check(login, &all);
@@ -464,6 +510,8 @@ enum godwit_status godwit_tls_create(struct godwit_security **security,
 	    !copy(&login->ca_file, all.ca_file) || !copy(&login->cert_file, all.cert_file) ||
 	    !copy(&login->key_file, all.key_file))
 		return GODWIT_NO_MEMORY;
+	if (login->secret)
+		login->secret[strcspn(login->secret, "\r\n")] = '\0';
 	login->error[0] = '\0';
 	ERR_clear_error();
 	context = create_context(login);
@@ -483,7 +531,7 @@ void godwit_tls_destroy(struct godwit_security *security)
 
 	if (!login)
 		return;
-	end(login);
+	end_fetch(login);
 	seal_cipher_destroy(login->cipher);
 	if (login->secret)
 		explicit_bzero(login->secret, strlen(login->secret));

@@ -36,13 +36,13 @@ extern "C" {
 struct godwit_login {
 	size_t struct_size; /* set by GODWIT_LOGIN_INIT */
 
-	/* The admin.tls_listen of one or more nodes, each as "[https://]HOST[:PORT]", separated by commas. They are tried in turn. The
-	 * node's certificate has to name HOST.
+	/* The admin.tls_listen of one or more nodes, each as "[https://]HOST[:PORT]", separated by commas. The first 16 are tried in
+	 * turn, and a silent one delays the next by at most 200 ms. The node's certificate has to name HOST.
 	 */
 	const char *admin;
-	const char *ca_file; /* the authorities to trust. Default: those of the system */
+	const char *ca_file; /* the CAs to trust. Default: those of the system */
 
-	/* The user's secret, or a certificate whose common name is the user's. */
+	/* The user's secret, or a certificate whose common name is the user's. A newline at the secret's end is ignored. */
 	const char *secret;
 	const char *cert_file;
 	const char *key_file; /* Default: cert_file has the key, too */

@@ -58,10 +58,6 @@ static bool add_server(const struct parse *parse, const char *text, size_t size)
 	uint16_t port = WIRE_PORT_DEFAULT;
 	char name[NI_MAXHOST];
 
-	while (size > 0 && isspace((unsigned char)text[0]))
-		text++, size--;
-	while (size > 0 && isspace((unsigned char)text[size - 1]))
-		size--;
 	if (!node_address_split(text, text + size, name, sizeof(name), &port))
 		return bench_argument_refuse(
 			&parse->argument,
@@ -78,13 +74,10 @@ static bool take_server(struct parse *parse, const char *text)
 
 	parse->has_server = true;
 	options->server_count = 0;
-	do {
-		size_t size = strcspn(text, ",");
-
-		if (!add_server(parse, text, size))
+	for (struct text_list list = { .rest = text }; text_list_next(&list);) {
+		if (!add_server(parse, list.entry, list.size))
 			return false;
-		text += size;
-	} while (*text++ == ',');
+	}
 	if (options->server_count == 0)
 		return false;
 	parse->argument.error[0] = '\0'; /* the name of a node that is down may have no address */

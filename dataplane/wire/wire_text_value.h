@@ -55,6 +55,35 @@ static inline bool text_ipv4(const char *text, const char *end, uint32_t *ipv4)
 	return true;
 }
 
+#define TEXT_BLANKS " \t\r\n\v\f"
+
+/* Walks a list of addresses such as "a:1, b:2". The caller sets 'rest' to the text. */
+struct text_list {
+	const char *rest;
+	/* Blanks separate entries too, and empty entries are skipped. Lists of admin addresses
+	 * allow that. In other lists, the caller gets an empty entry and refuses it.
+	 */
+	bool is_loose;
+	/* This is the present entry, without the blanks around it. No NUL ends it. */
+	const char *entry;
+	size_t size;
+};
+
+/* Moves to the next entry. Returns false after the last one. */
+static inline bool text_list_next(struct text_list *list)
+{
+	while (list->rest) {
+		list->entry = list->rest + strspn(list->rest, TEXT_BLANKS);
+		list->size = strcspn(list->entry, list->is_loose ? "," TEXT_BLANKS : ",");
+		list->rest = list->entry[list->size] ? list->entry + list->size + 1 : NULL;
+		while (list->size > 0 && strchr(TEXT_BLANKS, list->entry[list->size - 1]))
+			list->size--;
+		if (list->size > 0 || !list->is_loose)
+			return true;
+	}
+	return false;
+}
+
 /* Parses the next CPUs of a list such as "1,2, 8-11": 'first' to 'last'. '*at' moves on; it is at
  * the end of the text after the last ones.
  */

@@ -59,6 +59,10 @@ async def ask_async():
 def main():
     assert SECRET not in repr(login())
     assert is_denied(lambda: godwit.Client("127.0.0.1", connect_timeout=20, login=login(secret="wrong")))
+    # One after the other, the hanging nodes would take 15 seconds.
+    with socket.create_server(("127.0.0.1", 7788)):
+        admins = "127.0.0.1:7788, " * 15 + "127.0.0.1:7781"
+        godwit.Client("127.0.0.1", connect_timeout=10, login=login(admin=admins, secret=SECRET + "\r\n")).close()
     lazy = godwit.Client("127.0.0.1", timeout=1, connect_timeout=0, login=login(secret="wrong"))
     wait_until(lambda: "401" in error_of(lambda: lazy.get("shop:1")))
     client = godwit.Client("127.0.0.1", timeout=20, connect_timeout=20, login=login(lifetime=LIFETIME_S))

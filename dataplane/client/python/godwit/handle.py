@@ -20,8 +20,8 @@ class Login:
     """How a client logs in as a user. It then encrypts all requests, and never falls back to clear text.
 
     admin      the admin.tls_listen of one or more nodes: "HOST:PORT", separated by commas
-    ca_file    the authorities to trust; by default those of the system
-    secret     the user's secret, or else:
+    ca_file    the CAs to trust; by default those of the system
+    secret     the user's secret, which may end with a newline as its file does, or else:
     cert_file  a certificate with the user's name, and its key unless that is in key_file
     lifetime   seconds for which each ticket is valid, at most 3600; the client renews them by itself
     """
