@@ -4,6 +4,8 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
 . "$(dirname "$0")/cluster_lib.sh"
+# shellcheck source=tests/integration/resp_lib.sh
+. "$(dirname "$0")/resp_lib.sh"
 
 KEYS=20000
 
@@ -90,6 +92,29 @@ test_a_command_on_all_items_does_not_mix_up_two_clusters() {
 	expect_equal "flush without an admin port" "$(GODWIT_SERVER=127.0.0.2 GODWIT_ADMIN=127.0.0.9 code_of ctl a flush)" 0
 }
 
+test_the_admin_address_is_enough() {
+	net_create a
+	socket_node 2 --set cluster.listen=none
+	export GODWIT_ADMIN=127.0.0.2
+	ctl a set k v >/dev/null
+	ctl a backup "$WORK/backup" &>"$WORK/output"
+	ctl a flush 2>"$WORK/output"
+	expect_equal "after a flush" "$(code_of ctl a get k)" 1
+	ctl a restore "$WORK/backup" &>"$WORK/output"
+	expect_equal "after a restore" "$(ctl a export 2>"$WORK/output")" '{"key":"k","value":"v"}'
+	socket_node 1 --set cluster.listen=none
+	expect_equal "a node at the default address is still the one that is read" "$(code_of ctl a get k)" 1
+	expect_equal "its own admin address" "$(code_of ctl a -a 127.0.0.1 flush)" 0
+	expect_equal "a dead admin address" "$(code_of ctl a -a 127.0.0.9 flush)" 2
+
+	# This plays a tunnel to a distant node that has the same data address as the node here.
+	mkdir "$WORK/v1"
+	ctl a -o json status | sed s/127.0.0.2/127.0.0.1/ >"$WORK/v1/status"
+	start_server tunnel 7790 python3 -m http.server -b 127.0.0.1 -d "$WORK" 7790
+	expect_equal "through a tunnel" "$(code_of ctl a -a 127.0.0.1:7790 flush)" 2
+	expect_match "reason" "$(cat "$WORK/output")" 'another node answers there'
+}
+
 missing_keys() {
 	ctl a keys k | sort -u | comm -13 - "$WORK/keys" | wc -l
 }
@@ -98,6 +123,7 @@ missing_keys() {
 test_a_program_that_looks_for_the_node_is_not_taken_for_one() {
 	net_create a
 	node_start a
+	expect_equal "the default node, beside a dead admin address" "$(GODWIT_ADMIN=127.0.0.9 code_of ctl a ping)" 0
 	in_net a env -u GODWIT_SERVER python3 -c 'import socket, subprocess, sys
 other = socket.socket(type=socket.SOCK_DGRAM)
 other.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)

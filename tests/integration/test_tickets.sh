@@ -47,6 +47,7 @@ post() {
 test_godwitctl_has_its_users_rights() {
 	lone_node --set tls.client_ca_file="$WORK/secrets/ca.pem" --set tls.client_certificates=optional --set memcached.tls_listen=127.0.0.1:11212
 	as shop set shop:1 apples >/dev/null
+	expect_equal "with only admin addresses" "$(GODWIT_SERVER='' as shop -a '127.0.0.1:7789, 127.0.0.1:7781,' get shop:1)" apples
 	head -c 200000 /dev/urandom >"$WORK/large"
 	as shop set shop:large - <"$WORK/large" >/dev/null
 	as shop get shop:large --raw | cmp - "$WORK/large"

@@ -2,6 +2,7 @@
 /* The node's own report as JSON. */
 #include "controlplane/admin/routes/admin_routes.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 static json_t *host_json(const struct node_address *address)
@@ -79,7 +80,7 @@ json_t *admin_status_json(const struct node_report *report)
 	for (uint32_t i = 0; workers && i < report->worker_count; i++)
 		json_array_append_new(workers, worker_json(report, i));
 	return json_pack(
-		"{s{ss ss sb ss si sI sI} s{so si si ss so} s{sI sI sb} s{sI sI} s{sf} s{sI sI so} "
+		"{s{ss ss sb ss si sI sI} s{so si si ss so so} s{sI sI sb} s{sI sI} s{sf} s{sI sI so} "
 		"sI "
 		"si so so s{so? so? so? so? so? so?} s{ss ss ss}}",
 		"node", "name", report->name, "state", report->state, "serving", report->is_serving,
@@ -87,6 +88,7 @@ json_t *admin_status_json(const struct node_report *report)
 		(json_int_t)report->started_unix_ms, "uptime_ms", (json_int_t)report->uptime_ms,
 		"data", "address", host_json(&report->address), "prefix", report->prefix,
 		"udp_port", report->udp_port, "idle", report->idle, "port", port_json(report),
+		"boot_id", json_sprintf("%016" PRIx64, report->port.boot_id),
 		"memory", "limit_bytes", (json_int_t)report->memory_limit_bytes, "allocated_bytes",
 		(json_int_t)totals.allocated_bytes, "huge_pages", report->huge_pages, "items",
 		"count", (json_int_t)totals.items, "bytes", (json_int_t)totals.item_bytes, "rates",

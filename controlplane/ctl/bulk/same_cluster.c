@@ -87,8 +87,9 @@ enum ctl_exit same_cluster_check(struct ctl *ctl, enum ctl_use use)
 		code = command_fail(
 			ctl, is_harmless ? CTL_OK : CTL_USAGE,
 			"%s: the data port %s (%s) and the admin address %s (%s) are not of the "
-			"same cluster, and this command goes to the %s: set both addresses to one "
-			"cluster, or unset both",
+			"same cluster, and this command goes to the %s: name the data port with "
+			"--server "
+			"and the admin address with --admin, or unset both",
 			is_harmless ? "warning" : "nothing was done", ctl->server,
 			origin_text(ctl->server_origin, "GODWIT_SERVER", "--server"), ctl->admin,
 			origin_text(ctl->admin_origin, "GODWIT_ADMIN", "--admin"),
