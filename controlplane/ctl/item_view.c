@@ -7,7 +7,9 @@
 #include <stdlib.h>
 
 #include "controlplane/util/printable.h"
+#include "dataplane/wire/wire_hash.h"
 #include "controlplane/ctl/text/table.h"
+#include "dataplane/wire/wire_hash.h"
 
 /* Control characters of text. */
 #define KEPT_IN_VALUES "\n\t"
@@ -139,6 +141,17 @@ static void print_value(struct ctl *ctl, const struct godwit_result *result, boo
 	fputc('\n', ctl->out);
 }
 
+static void print_hash(struct ctl *ctl, const struct godwit_result *result)
+{
+	const uint8_t *at = result->value, *end = at + result->value_size, *text;
+	uint32_t size;
+
+	for (bool is_name = true; (text = wire_hash_read(&at, end, &size)); is_name = !is_name) {
+		printable_write(text, size, "", ctl->out);
+		fputs(is_name ? ": " : "\n", ctl->out);
+	}
+}
+
 static void print_ttl(struct ctl *ctl, const struct godwit_result *result)
 {
 	if (result->ttl_ms == GODWIT_TTL_NEVER)
@@ -152,6 +165,8 @@ static void print_result(struct ctl *ctl, const struct godwit_operation *operati
 {
 	if (operation->opcode == GODWIT_OP_INCREMENT || operation->opcode == GODWIT_OP_GET_FLAGS)
 		fprintf(ctl->out, "%" PRId64 "\n", result->number);
+	else if (result->value && (result->number & GODWIT_ITEM_HASH))
+		print_hash(ctl, result);
 	else if (result->value)
 		print_value(ctl, result, is_raw);
 	else if (operation->opcode == GODWIT_OP_TTL)

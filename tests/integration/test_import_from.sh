@@ -52,6 +52,10 @@ old.expire("hash", 10 ** 8), old.set("brief", 1, px=600500)'
 	with_python "$compare"
 	expect_equal "a long key" "$(cli -n 15 get "$(printf %0400d 1)")" long
 	expect_outcome 3 'this is Godwit' copy redis://127.0.0.1
+	cli hset cart tea 1 >"$WORK/output"
+	at 1 get cart | at 1 set lookalike - >"$WORK/output"
+	expect_match "on a terminal" "$(in_net a script -qec "'$GODWITCTL' get cart; '$GODWITCTL' get lookalike" /dev/null </dev/null)" '^tea: 1..[$]3'
+	cli del cart lookalike >"$WORK/output"
 	old flushall >"$WORK/output"
 	expect_outcome 0 '^database 15 has 1 keys, which this run does not copy.10 keys copied, 0 failed$' from_redis redis://127.0.0.1 $OLD
 	with_python "old, new = new, old$compare"
@@ -65,6 +69,7 @@ test_what_does_not_fit_godwit_is_named() {
 	lone_node
 	expect_outcome 1 'calls of lpush: Godwit lacks this.*eval: a script.*check has failed: 1 items would be copied' copy $OLD --check
 	expect_match "the check" "$(cat "$WORK/output")" 'multi: .*not changed atomically, even with one hash tag.*half done'
+	expect_outcome 0 'lpush: .*keys that stay.*no certain obstacle.*test your .*lpush' copy $OLD --check --prefix good
 	expect_equal "keys after a check" "$(at 1 keys)" ""
 	expect_outcome 1 'is incomplete: 1 items copied.* 4 left out' copy $OLD
 	for reason in 'queue: .*type list' 'wide: .*1000 fields' 'huge: .*value_size_max' 'far .database 20.: .*0 to 15'; do
@@ -74,6 +79,12 @@ test_what_does_not_fit_godwit_is_named() {
 	expect_outcome 1 'database 20 has 1 keys' from_redis $OLD redis://127.0.0.1
 	node_stop a/1
 	expect_outcome 1 'no cluster is named.* 4 left out' ctl a import --check --from $OLD
+	old flushall >"$WORK/output"
+	expect_outcome 1 'check has failed.* 0 left out' ctl a import --check --from $OLD
+	printf '%s\n' 'config resetstat' 'publish __sentinel__:hello x' | old >"$WORK/output"
+	expect_outcome 0 'Sentinel.*no certain obstacle.*its use of publish;' ctl a import --check --from $OLD
+	old restore key 0 payload >"$WORK/output" || true
+	expect_match "RESTORE" "$(ctl a import --check --from $OLD 2>&1)" 'calls of restore: '
 }
 
 # Debian 12's Redis has no such fields. Its hashes are then all copied, and test_source.c plays a server that has them.
@@ -100,7 +111,7 @@ test_a_second_pass_brings_changes_and_deletions() {
 	expect_outcome 0 '3 keys kept.*complete: 1 items' copy $OLD/0 --keep
 	expect_outcome 0 'gone: only the cluster.*would be deleted.*would be copied' copy $OLD/0 --check --delete-missing
 	expect_equal "values" "$(cli mget changed gone | xargs)" "1 1"
-	expect_outcome 0 'gone: only the cluster.*and stay.*4 of them over older' copy $OLD/0
+	expect_outcome 0 'gone: only the cluster.*and stay.*4 overwritten' copy $OLD/0
 	expect_outcome 0 '1 keys of the cluster.*were deleted' copy $OLD/0 --delete-missing
 	old flushall >"$WORK/output"
 	expect_outcome 5 'nothing was deleted' copy $OLD --delete-missing
@@ -227,6 +238,9 @@ test_a_secure_cluster_is_copied_into_a_secure_cluster() {
 	expect_outcome 3 'demands --from-cert-file' ctl a import --from $url "${LOGIN[@]}"
 	expect_outcome 3 "URL's scheme" ctl a import --from redis://127.0.0.1:7001
 	LOGIN+=(--from-cert-file "$TLS/client.pem" --from-key-file "$TLS/client.key")
+	expect_outcome 0 '30 items' ctl a import --check --from rediss://copy@localhost:7001 --from-any-name "${LOGIN[@]}"
+	expect_outcome 3 'not trusted' ctl a import --from $url --from-any-name --from-ca-file "$TLS/client.pem"
+	expect_outcome 2 'needs --from-ca-file' ctl a import --from $url --from-any-name
 	expect_outcome 3 WRONGPASS ctl a import --from rediss://copy:wrong@127.0.0.1:7001 "${LOGIN[@]}"
 	expect_outcome 0 'check has passed: 30 items' ctl a import --check --from $url "${LOGIN[@]}"
 	expect_outcome 0 'is complete: 30 items' ctl a import --from $url "${LOGIN[@]}"

@@ -133,6 +133,8 @@ static enum ctl_exit import_input(struct ctl *ctl, int argc, char **argv)
 		return command_usage(ctl, "--from-line %s: expected a number from 1", from);
 	if (argc > 1 && source_url_is_likely(argv[1]))
 		return command_usage(ctl, "a URL needs --from before it");
+	if (command_take_word(&argc, argv, "--check"))
+		return command_usage(ctl, "--check needs --from");
 	if (command_take_option(&argc, argv, "--prefix"))
 		return command_usage(ctl, "--prefix needs --from; to choose among the lines of an "
 					  "export, give the prefix to godwitctl export");
@@ -158,12 +160,12 @@ static enum ctl_exit run_import(struct ctl *ctl, int argc, char **argv)
 }
 
 const struct command commands_import[] = {
-	{ "import", "[--keep] [--from-line N] [--from URL] [--prefix PREFIX]",
+	{ "import", "[--keep] [--from-line N] [--from URL] [--check] [--prefix PREFIX]",
 	  "store the lines of an export, or copy from Valkey or memcached",
-	  "Each item on standard input is an object of JSON with these members:\n"
+	  "Each item on standard input is a JSON object with these members:\n"
 	  "  key, or key_base64      1 to 250 bytes\n"
 	  "  value, or value_base64  up to storage.value_size_max bytes\n"
-	  "  packed_hash, or packed_hash_base64   a hash of Redis' port, instead of a value\n"
+	  "  packed_hash, or packed_hash_base64   a Redis hash, instead of a value\n"
 	  "  expires_at_ms           optional: milliseconds since 1970\n"
 	  "  ttl_ms                  optional: milliseconds from now; only without expires_at_ms\n"
 	  "  ttl_at_export_ms        optional: if ttl_ms differs from it, expires_at_ms is "
@@ -175,16 +177,17 @@ const struct command commands_import[] = {
 	  "The exit code is 0 only if every line was read and stored. After a failure the command\n"
 	  "stops, and names the line to continue with.\n"
 	  "With --from it copies a running Valkey, Redis, a cluster of them, or memcached. That "
-	  "needs --server, --admin, and the right to write all keys.\n"
+	  "needs the right to write all keys.\n"
 	  "  --from URL        redis://[USER@]HOST[:PORT][/DATABASE], valkey:// or\n"
 	  "                    memcached://, with a final s for TLS; may be repeated\n"
-	  "  --check           copy nothing; name the keys and commands that would fail\n"
+	  "  --check           copy nothing; say what would fail, and what to test\n"
 	  "  --prefix PREFIX   copy and delete only keys that begin so; may be repeated\n"
 	  "  --delete-missing  delete the cluster's items that the source lacks, also\n"
 	  "                    those that your programs have written to the cluster\n"
 	  "  --no-room-check   do not check first that the items fit into a store\n"
 	  "  --from-password-file FILE   the source's password\n"
-	  "  --from-ca-file FILE         who may sign its certificate\n"
+	  "  --from-ca-file FILE         the CA of its certificate\n"
+	  "  --from-any-name             accept any host name in it\n"
 	  "  --from-cert-file FILE, --from-key-file FILE   a client certificate for it\n"
 	  "Run it again to bring what has changed, but only with --keep once programs write to "
 	  "the cluster. Each key that is left out is named, and makes "

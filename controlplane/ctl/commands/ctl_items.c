@@ -12,6 +12,7 @@
 #include "controlplane/ctl/item_view.h"
 #include "dataplane/client/godwit.h"
 #include "dataplane/wire/wire_codec.h"
+#include "dataplane/wire/wire_hash.h"
 
 /* More than any value may have: whoever pipes a large file in is told so by the library. */
 #define VALUE_READ_MAX ((16u << 20) + 1)
@@ -156,6 +157,14 @@ static enum ctl_exit execute(struct ctl *ctl, const struct godwit_operation *ope
 	godwit_execute(client, &timed, 1, &result);
 	if (result.status == GODWIT_TOO_LARGE)
 		result.value_size = value_size_max(client, &timed);
+	/* Only a mark makes an item a hash, and GET does not return it. */
+	if (!ctl->is_redirected && !arguments->is_raw && ctl->output == CTL_OUTPUT_TABLE &&
+	    result.value && wire_hash_is_valid(result.value, result.value_size)) {
+		timed = (struct godwit_operation){ .opcode = GODWIT_OP_GET_ITEM,
+						   .key = timed.key,
+						   .key_size = timed.key_size };
+		godwit_execute(client, &timed, 1, &result);
+	}
 	code = item_view_result(ctl, operation, &result, arguments->is_raw);
 	/* Scripts delete single keys all the time, so only a person at a terminal is told. */
 	if (code == CTL_OK && operation->opcode == GODWIT_OP_DELETE && isatty(fileno(ctl->out)))
@@ -290,7 +299,8 @@ static enum ctl_exit run_info(struct ctl *ctl, int argc, char **argv)
 }
 
 #define BYTES_DETAILS                                                                              \
-	"On a terminal, control characters are shown as \\xNN, and a newline is added. Files and " \
+	"On a terminal, control characters are shown as \\xNN, and a hash as its fields. Files "   \
+	"and "                                                                                     \
 	"programs get the\nbytes unchanged, with a newline after text; --raw never adds one.\n"
 #define TIME_DETAILS                                                                               \
 	"TIME is 250ms, 10s, 5m, 1h, 30d, a number of seconds, or never; at "                      \
@@ -309,14 +319,14 @@ static enum ctl_exit run_info(struct ctl *ctl, int argc, char **argv)
 const struct command commands_items[] = {
 	{ "get", "KEY [--raw]", "print the value of a key", BYTES_DETAILS, run_item,
 	  COMMAND_LOOKS },
-	{ "set", "KEY VALUE [--ttl TIME] [--flags NUMBER]", "store a value", VALUE_DETAILS, run_item,
-	  COMMAND_CHANGES },
-	{ "add", "KEY VALUE [--ttl TIME] [--flags NUMBER]", "store a value if the key is absent", VALUE_DETAILS,
+	{ "set", "KEY VALUE [--ttl TIME] [--flags NUMBER]", "store a value", VALUE_DETAILS,
 	  run_item, COMMAND_CHANGES },
-	{ "replace", "KEY VALUE [--ttl TIME] [--flags NUMBER]", "store a value if the key is present", VALUE_DETAILS,
-	  run_item, COMMAND_CHANGES },
-	{ "cas", "KEY VERSION VALUE [--ttl TIME] [--flags NUMBER]", "store a value if the item has this version",
+	{ "add", "KEY VALUE [--ttl TIME] [--flags NUMBER]", "store a value if the key is absent",
 	  VALUE_DETAILS, run_item, COMMAND_CHANGES },
+	{ "replace", "KEY VALUE [--ttl TIME] [--flags NUMBER]",
+	  "store a value if the key is present", VALUE_DETAILS, run_item, COMMAND_CHANGES },
+	{ "cas", "KEY VERSION VALUE [--ttl TIME] [--flags NUMBER]",
+	  "store a value if the item has this version", VALUE_DETAILS, run_item, COMMAND_CHANGES },
 	{ "delete", "KEY [--version VERSION]", "delete a key, or only if its item has this version",
 	  NULL, run_item, COMMAND_CHANGES },
 	{ "increment", "KEY [DELTA] [--initial NUMBER [--ttl TIME]]",
@@ -331,16 +341,15 @@ const struct command commands_items[] = {
 	{ "flush", "[TIME]", "delete all items of the cluster, at once or after TIME",
 	  "Items that are stored until then are deleted, too. The last flush counts.\n", run_flush,
 	  COMMAND_CHANGES },
-	{ "touch", "KEY TIME", "let a key expire after TIME", TOUCH_DETAILS TIME_DETAILS, run_item,
+	{ "touch", "KEY TIME", "set the TTL of a key", TOUCH_DETAILS TIME_DETAILS, run_item,
 	  COMMAND_CHANGES },
-	{ "get-and-touch", "KEY TIME [--raw]", "print a value and let it expire after TIME",
+	{ "get-and-touch", "KEY TIME [--raw]", "print a value and set its TTL",
 	  TOUCH_DETAILS TIME_DETAILS BYTES_DETAILS, run_item, COMMAND_CHANGES },
 	{ "exists", "KEY", "tell whether a key exists, and its version", NULL, run_item,
 	  COMMAND_LOOKS },
 	{ "flags", "KEY", "print the client flags of an item",
-	  "Many of memcached's clients note the type of a value in them.\n", run_item,
-	  COMMAND_LOOKS },
-	{ "ttl", "KEY", "print the time until a key expires", NULL, run_item, COMMAND_LOOKS },
+	  "Many memcached clients note the type of a value in them.\n", run_item, COMMAND_LOOKS },
+	{ "ttl", "KEY", "print the remaining TTL of a key", NULL, run_item, COMMAND_LOOKS },
 	{ "ping", "", "measure a round trip to the data port", NULL, run_ping, COMMAND_LOOKS },
 	{ "info", "", "show the partition map and the limits of the data port", NULL, run_info,
 	  COMMAND_LOOKS },

@@ -15,12 +15,14 @@
 /* Cluster clients send these, and so does the copy itself. */
 #define OF_CLIENTS                                                                                 \
 	" cluster|slots cluster|nodes cluster|info cluster|myid cluster|keyslot command|count "    \
-	"command|info readwrite asking "
+	"cluster|shards command|info readwrite asking "
 #define OF_OPERATORS                                                                               \
 	" acl bgrewriteaof bgsave client cluster command commandlog config debug failover hpttl "  \
 	"lastsave latency memory migrate module monitor psync replconf replicaof restore-asking "  \
-	"role save shutdown slaveof slowlog sync "
+	"lolwut object pubsub role save shutdown slaveof slowlog sync "
 #define OF_APPLICATIONS " client|tracking client|caching client|reply "
+/* Applications send these, but so does Sentinel. */
+#define OF_SENTINEL " publish subscribe script|kill "
 
 static bool is_among(const char *names, const char *name, size_t size)
 {
@@ -33,6 +35,9 @@ static bool is_among(const char *names, const char *name, size_t size)
 /* Returns NULL for a command that has no limit worth telling. */
 static const char *limit_of(const struct resp_rule *rule)
 {
+	if (strcmp(rule->name, "restore") == 0 || strcmp(rule->name, "dump") == 0)
+		return "Godwit's payloads have their own format, and RESTORE refuses those of "
+		       "Redis or Valkey";
 	if (rule->verb == RESP_EVAL)
 		return "a script may use one key, and only a part of Lua's libraries";
 	if (rule->verb == RESP_WATCH || strcmp(rule->name, "msetnx") == 0)
@@ -64,20 +69,38 @@ static const char *sort_command(const char *name, const char **limit)
 		       : "missing";
 }
 
-static json_t *commands_json(json_t *calls)
+/* The statistics tell neither the client nor the key. Returns why the application may not need a
+ * missing command, or NULL.
+ */
+static const char *doubt_of(const struct copy_report *report, const char *name)
 {
-	json_t *sorted = json_pack("{s[] s[] s[]}", "missing", "limited", "missing_for_tools"),
+	if (is_among(OF_SENTINEL, name, strlen(name)))
+		return "the calls may be Sentinel's";
+	return report->is_partial ? "the calls may be for keys that stay in the source" : NULL;
+}
+
+/* Sets '*is_lacking' if a command that is certainly needed is missing. */
+static json_t *commands_json(const struct copy_report *report, bool *is_lacking)
+{
+	json_t *sorted = json_pack("{s[] s[] s[] s[]}", "missing", "limited", "missing_for_tools",
+				   "to_test"),
 	       *count;
 	const char *name, *limit;
 
-	json_object_foreach(calls, name, count)
+	json_object_foreach(report->commands, name, count)
 	{
 		const char *kind = sort_command(name, &limit);
+		const bool is_missing = kind && strcmp(kind, "missing") == 0;
+		const char *doubt = is_missing ? doubt_of(report, name) : NULL;
 
+		*is_lacking |= is_missing && !doubt;
+		if (limit || doubt)
+			json_array_append_new(json_object_get(sorted, "to_test"),
+					      json_string(name));
 		if (kind)
 			json_array_append_new(json_object_get(sorted, kind),
-					      json_pack("{ss sO ss*}", "name", name, "calls", count,
-							"limit", limit));
+					      json_pack("{ss sO ss* ss*}", "name", name, "calls",
+							count, "limit", limit, "doubt", doubt));
 	}
 	return sorted;
 }
@@ -86,10 +109,12 @@ static void print_commands(FILE *out, const json_t *commands, const char *verdic
 {
 	for (size_t i = 0; i < json_array_size(commands); i++) {
 		const json_t *command = json_array_get(commands, i);
+		const char *doubt = json_text_at(command, "doubt");
 
-		printable_line(out, "%" PRIu64 " calls of %s: %s%s",
+		printable_line(out, "%" PRIu64 " calls of %s: %s%s%s%s",
 			       json_integer_at(command, "calls"), json_text_at(command, "name"),
-			       verdict, json_text_at(command, "limit"));
+			       verdict, json_text_at(command, "limit"), doubt[0] ? ", but " : "",
+			       doubt);
 	}
 }
 
@@ -102,6 +127,19 @@ static void print_counts(FILE *out, json_t *counts, const char *what)
 	{
 		printable_line(out, "%lld keys %s%s", json_integer_value(count), what, name);
 	}
+}
+
+static void print_tests(FILE *out, const json_t *names)
+{
+	fputs("test your application on a node for what statistics cannot show: ", out);
+	for (size_t i = 0; i < json_array_size(names); i++) {
+		const json_t *name = json_array_get(names, i);
+
+		fputs(i == 0 ? "its use of " : "", out);
+		printable_write(json_string_value(name), json_string_length(name), "", out);
+		fputs(i + 1 < json_array_size(names) ? ", " : "; ", out);
+	}
+	fputs("its client library, and the options of its commands\n", out);
 }
 
 static void print_lines(const struct copy_report *report, const json_t *commands, const char *state,
@@ -127,20 +165,22 @@ static void print_lines(const struct copy_report *report, const json_t *commands
 	if (report->expired > 0)
 		fprintf(out, "%" PRIu64 " keys expired on their way\n", report->expired);
 	fprintf(out,
-		"the %s %s: %" PRIu64 " items %s, %" PRIu64 " of them over older ones, %" PRIu64
-		" left out\n",
+		"the %s %s: %" PRIu64 " items %s, %" PRIu64 " overwritten, %" PRIu64 " left out\n",
 		report->is_check ? "check has" : "import is", state, report->copied,
 		report->is_check ? "would be copied" : "copied", report->replaced,
 		report->left_out);
+	if (report->is_check)
+		print_tests(out, json_value_at(commands, "to_test"));
 }
 
 enum ctl_exit copy_report_print(const struct copy_report *report, struct ctl *ctl)
 {
 	static const char *const states[2][2] = { { "incomplete", "complete" },
 						  { "failed", "passed" } };
-	json_t *commands = report->is_check ? commands_json(report->commands) : NULL;
-	const bool is_good = report->left_out == 0 && !report->lacks_room &&
-			     json_array_size(json_value_at(commands, "missing")) == 0;
+	bool is_lacking = false;
+	json_t *commands = report->is_check ? commands_json(report, &is_lacking) : NULL;
+	const bool is_good = report->left_out == 0 && !report->lacks_room && !is_lacking;
+	const bool is_open = is_good && json_array_size(json_value_at(commands, "to_test")) > 0;
 	const char *state = states[report->is_check][is_good];
 	json_t *json = json_pack(
 		"{ss sI sI sI sI sI sI sI sb sO sO sO sO*}", "state", state, "copied",
@@ -155,7 +195,8 @@ enum ctl_exit copy_report_print(const struct copy_report *report, struct ctl *ct
 	if (ctl->output == CTL_OUTPUT_JSON)
 		code = command_print_json(ctl, json);
 	else
-		print_lines(report, commands, state, ctl->out);
+		print_lines(report, commands, is_open ? "found no certain obstacle" : state,
+			    ctl->out);
 	json_decref(commands);
 	json_decref(json);
 	return code == CTL_OK && !is_good ? CTL_NO : code;

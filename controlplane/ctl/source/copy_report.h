@@ -7,6 +7,8 @@
 
 struct copy_report {
 	bool is_check;
+	/* Some keys stay in the source by a prefix or a database, and its commands may be for those. */
+	bool is_partial;
 	uint64_t copied;
 	/* The cluster had so many of the copied keys before. */
 	uint64_t replaced;
@@ -26,7 +28,7 @@ struct copy_report {
 	json_t *commands;
 };
 
-/* Returns CTL_NO if a key was left out, or if the check has found an obstacle. */
+/* Returns CTL_NO if a key was left out, or if the check has found a certain obstacle. */
 enum ctl_exit copy_report_print(const struct copy_report *report, struct ctl *ctl);
 
 #endif

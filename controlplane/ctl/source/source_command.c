@@ -73,6 +73,7 @@ static enum ctl_exit read_order(struct ctl *ctl, struct copy_order *order, const
 				int argc, char **argv)
 {
 	const char *password_file = command_take_option(&argc, argv, "--from-password-file");
+	const bool accepts_any_name = command_take_word(&argc, argv, "--from-any-name");
 	char password[SECRET_TOKEN_MAX + 1] = "";
 	enum ctl_exit code = password_file ? read_password(ctl, password_file, password) : CTL_OK;
 	struct tls_files files = { .admits_tls_1_2 = true };
@@ -94,6 +95,11 @@ static enum ctl_exit read_order(struct ctl *ctl, struct copy_order *order, const
 					       COPY_SOURCES_MAX);
 	if (code != CTL_OK)
 		return code;
+	if (accepts_any_name && !files.authorities.path)
+		return command_usage(ctl, "--from-any-name needs --from-ca-file, because anybody "
+					  "can get a certificate from a public CA");
+	for (uint32_t i = 0; i < order->source_count; i++)
+		order->sources[i].access.accepts_any_name = accepts_any_name;
 	if (argc > 1)
 		return source_url_is_likely(argv[1])
 			       ? command_usage(ctl, "each URL needs its own --from")

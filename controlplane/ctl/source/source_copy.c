@@ -544,6 +544,8 @@ static enum ctl_exit run_copy(struct copy *copy)
 		command_fail(copy->ctl, CTL_OK,
 			     "warning: no key of the source begins with any --prefix; a prefix is "
 			     "no pattern, so * matches only itself");
+	report->is_partial =
+		copy->order->prefix_count > 0 || json_object_size(report->other_databases) > 0;
 	report->copied -= report->kept + report->expired;
 	report->replaced = copy->order->keeps_present ? 0 : MIN(report->replaced, report->copied);
 	return code == CTL_OK ? copy_report_print(report, copy->ctl) : code;

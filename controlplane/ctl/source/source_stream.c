@@ -88,6 +88,13 @@ static BIO *connect_to(const struct addrinfo *to, uint32_t timeout_ms)
 	return bio;
 }
 
+/* SSL_set_verify() cannot remove a callback, so this one replaces the check of names. */
+static int keep_verdict(int is_good, X509_STORE_CTX *store)
+{
+	(void)store;
+	return is_good;
+}
+
 static bool shake_hands(struct source_stream *stream)
 {
 	BIO *filter = BIO_new_ssl(stream->access->tls, 1);
@@ -101,12 +108,15 @@ static bool shake_hands(struct source_stream *stream)
 	if (!tls_expect_host(ssl, stream->name) || !tls_expect_host(ssl, stream->host) ||
 	    !tls_expect_host(ssl, stream->access->url.host))
 		return source_stream_fail(stream, "cannot prepare TLS");
+	if (stream->access->accepts_any_name) {
+		SSL_set1_host(ssl, NULL);
+		SSL_set_verify(ssl, SSL_VERIFY_PEER, keep_verdict);
+	}
 	errno = 0;
 	is_done = BIO_do_handshake(filter) == 1;
 	if (SSL_get_verify_result(ssl) == X509_V_ERR_HOSTNAME_MISMATCH)
-		return source_stream_fail(
-			stream,
-			"its certificate is for another host: give the URL a name that it has");
+		return source_stream_fail(stream, "its certificate is for another host: give the "
+						  "URL a name that it has, or add --from-any-name");
 	if (SSL_get_verify_result(ssl) != X509_V_OK)
 		return source_stream_fail(
 			stream, "its certificate is not trusted: %s; check --from-ca-file",

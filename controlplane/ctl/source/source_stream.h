@@ -17,6 +17,8 @@ struct source_access {
 	struct source_url url;
 	/* This is NULL without TLS. */
 	SSL_CTX *tls;
+	/* A certificate of the trusted CA is accepted whichever host it names. */
+	bool accepts_any_name;
 	/* It limits a connect, and each read and write. */
 	uint32_t timeout_ms;
 	/* This says why the last call has failed. */
