@@ -161,8 +161,8 @@ const struct command commands_playground[] = {
 	  "Starts 3 nodes (1 to 9) that keep 2 copies (1 to 3) of each key. It needs no\n"
 	  "root, and only programs of this host reach it. It prints its addresses and\n"
 	  "commands to try. --set gives every node an option of godwitd.\n"
-	  "With --secure, all its ports need a user, and are encrypted.\n"
-	  "With --slots, it places keys by slots, and serves Redis' cluster clients too.\n"
+	  "With --secure, all its ports use authentication and encryption.\n"
+	  "With --slots, it places keys by slots, and serves Redis cluster clients too.\n"
 	  "Nothing is kept when it ends.\n",
 	  run_playground, COMMAND_CHANGES },
 	{ "playground add", "[NODE]", "start a new node, or one that has ended",
@@ -178,11 +178,14 @@ const struct command commands_playground[] = {
 	  "It ends when the load is level, on Ctrl-C, or with exit code 1 after 2 minutes. Its "
 	  "keys begin with skew: and expire after 10 minutes.\n",
 	  run_skew, COMMAND_CHANGES },
-	{ "playground move", "[--rounds N]", "move partitions slowly, to watch on the status page",
+	{ "playground move", "[--rounds N]",
+	  "migrate partitions slowly, to watch on the status page",
 	  "In each of 4 rounds (1 to 9), every node fills one of its partitions with 2 MiB and "
-	  "moves it to a node that has no copy of it, which takes about 8 seconds. Meanwhile the "
+	  "moves it to a node that has no replica of it, which takes about 8 seconds. Meanwhile "
+	  "the "
 	  "command sends 5,000 operations a second, and verifies each value that it reads.\n"
-	  "It limits moves to 256 KiB a second. The nodes lift that limit by themselves within "
+	  "It limits migrations to 256 KiB a second. The nodes lift that limit by themselves "
+	  "within "
 	  "4 seconds after the command has ended, even if it was killed. Its keys begin with "
 	  "move: or skew: and expire within 10 minutes.\n",
 	  run_move, COMMAND_CHANGES },

@@ -469,7 +469,7 @@ static enum ctl_exit run_on_site(struct playground *playground, int signals)
 		return CTL_ERROR;
 	if (result != 0)
 		return command_fail(playground->ctl, CTL_ERROR,
-				    "cannot write a key to %s: %s; set TMPDIR to another folder",
+				    "cannot write a key to %s: %s; set TMPDIR to another directory",
 				    playground->site.folder, strerror(-result));
 	fprintf(playground->ctl->out, "Starting %u node%s with %u cop%s of each key ...\n",
 		plan->node_count, plan->node_count == 1 ? "" : "s", plan->copies,

@@ -12,7 +12,7 @@
 #include "controlplane/ctl/setup/cluster_key.h"
 #include "controlplane/util/printable.h"
 
-#define OWN_SETTING_COUNT_MAX 24u
+#define OWN_SETTING_COUNT_MAX 32u
 #define EXIT_NOT_RUN 127
 
 struct arguments {
@@ -130,6 +130,7 @@ static void set_all(struct arguments *arguments, const struct playground_site *s
 	if (plan->has_cluster_port)
 		set(arguments, "resp.cluster_%s=%s", listen,
 		    playground_site_address(site, node, PLAYGROUND_RESP_CLUSTER, address));
+	set(arguments, "resp.several_keys=on");
 	set(arguments, "cluster.listen=%s",
 	    playground_site_address(site, node, PLAYGROUND_BUS, address));
 	set(arguments, "cluster.name=playground");

@@ -25,7 +25,7 @@ static void print_nodes(const struct playground_site *site, const struct playgro
 	if (plan->is_secure)
 		fputs("\nAll ports need a user, and are encrypted.\n", out);
 	else
-		fprintf(out, "\nEach node also serves Redis' clients: redis-cli -u redis://%s\n",
+		fprintf(out, "\nEach node also serves Redis clients: redis-cli -u redis://%s\n",
 			playground_site_address(site, 0, PLAYGROUND_RESP, data));
 }
 
