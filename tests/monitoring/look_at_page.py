@@ -58,7 +58,7 @@ def moves(browser):
     browser.wait(f"{CELL.format(5)}.ariaLabel === 'Partition 5 belongs to c'", 30)
     assert owner_of(browser, 5)[1] != colour, f"partition 5 still has the colour {colour}"
     browser.wait("document.querySelector('#past li')?.innerText.includes('Partition 5')")
-    browser.wait("document.querySelector('#news').textContent.includes('The move of partition 5 has ended')")
+    browser.wait("document.querySelector('#news').textContent.includes('The migration of partition 5 has ended')")
 
 
 def backups(browser):
@@ -78,7 +78,7 @@ def backups(browser):
 
 ITEMS = "document.querySelector('#plots figure:last-child .value').textContent"
 # A backup that changes its place is there twice for a while.
-HAS_ALL_COPIES = "/all copies 4[0-9][.][0-9]K/.test(document.querySelector('#plots').innerText)"
+HAS_ALL_COPIES = "/with replicas 4[0-9][.][0-9]K/.test(document.querySelector('#plots').innerText)"
 ROWS = "[...document.querySelectorAll('#node-rows tr')].map((row) => row.innerText.replace(/\\s+/g, ' '))"
 LINKS = "[...document.querySelectorAll('#links a')].map((link) => link.href)"
 
@@ -261,7 +261,7 @@ def load(browser):
     browser.wait(f"{PIECES}.length === 63")
     expect("shares", browser.run(SHARES), [71, 15, 14])
     expect("mode", browser.run("document.querySelector('#load-mode').textContent"),
-           "Balanced by load · 3 of at most 64 moves in the last hour")
+           "Balanced by load · 3 of at most 64 migrations in the last hour")
     expect("busiest", browser.run(f"{PIECES}[0].title"), "Partition 19: 51.5K operations and 6.3 MiB a second.")
     colours = browser.run(f"{PIECES}.map((piece) => getComputedStyle(piece).backgroundColor)")
     assert colours[0] != colours[-1], f"hot and cold are both {colours[0]}"
@@ -349,6 +349,7 @@ def token(browser):
     browser.open(PLAYED)
     browser.wait("document.querySelectorAll('#partitions li').length === 64")
     expect("form", browser.run("document.querySelector('#access').open"), False)
+    wait_for_text(browser, "#self", "Redis cluster port[^0-9]*127.0.0.1:7380 .TLS.")
     browser.wait(f"{LINKS}.length === 2")
     expect("links", browser.run(LINKS), ["http://192.0.2.2:7780/", "http://192.0.2.3:7780/"])
 

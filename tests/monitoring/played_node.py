@@ -135,7 +135,7 @@ class Cluster:
         return {"node": {"name": self.names[0], "state": "ready", "version": "0.1.0", "uptime_ms": up_ms()},
                 "data": {"address": "10.77.0.1", "udp_port": 7700, "port": {"kind": "af_packet", "link_up": True}},
                 "memory": {"allocated_bytes": 210000000, "limit_bytes": 1 << 30},
-                "listen": {"memcached": "off", "resp": "127.0.0.1:6379", "resp_cluster": "off"},
+                "listen": {"memcached": "off", "resp": "127.0.0.1:6379", "resp_cluster": "off", "resp_cluster_tls": "127.0.0.1:7380"},
                 "sessions": 24, "workers": [worker, worker]}
 
     def history(self, after_ms=0):

@@ -72,8 +72,8 @@ function drawLoad() {
 	const nodes = [...answer.nodes].sort(busiestFirst).slice(0, BARS_MAX).sort((a, b) => byName(a.name, b.name));
 	const owned = loadsByOwner(nodes);
 	const scale = loadScale(answer);
-	const moves = answer.balance === "load" ? `${answer.moves_last_hour} of at most ${plural(answer.moves_per_hour, "move")}` :
-		`${plural(answer.moves_last_hour, "move")} by load`;
+	const moves = answer.balance === "load" ? `${answer.moves_last_hour} of at most ${plural(answer.moves_per_hour, "migration")}` :
+		`${plural(answer.moves_last_hour, "migration")} by load`;
 	write(at("load-state"), answer.state);
 	write(at("load-mode"), `Balanced by ${answer.balance} · ${moves} in the last hour`);
 	write(at("load-more"), answer.nodes.length > BARS_MAX ? `The ${BARS_MAX} busiest of ${answer.nodes.length} nodes` : "");

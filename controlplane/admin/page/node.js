@@ -19,7 +19,7 @@ async function seen() {
 /** Shows the form for the token once, however many ask. */
 function askForToken() {
 	node.tokenIsComing ??= new Promise((done) => {
-		write(at("access-refused"), node.token ? "The node does not accept this token." : "");
+		write(at("access-refused"), node.token ? "The node does not accept this secret." : "");
 		at("access").showModal();
 		at("access").oncancel = (event) => event.preventDefault();
 		at("access-form").onsubmit = (event) => {

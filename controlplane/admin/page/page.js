@@ -28,18 +28,20 @@ function drawVoters()
 const workerText = ({ state, busy_share, operations_per_s, mean_burst }) =>
 	state === "ok" ? `${percent(busy_share)} busy, ${count(Math.round(operations_per_s))} operations/s, bursts of ${mean_burst.toFixed(1)}` : state;
 
+const portText = (clear, tls = "off") => [clear, tls === "off" ? tls : `${tls} (TLS)`].filter((text) => text !== "off").join(", ") || "off";
+
 function drawSelf() {
 	const { node: self, data, memory, workers, sessions, listen } = shown.status;
 	const facts = {
 		Name: self.name,
 		Version: self.version,
-		Running: `for ${duration(self.uptime_ms)}`,
+		Uptime: duration(self.uptime_ms),
 		"Data port": `${data.address}, UDP ${data.udp_port}, ${data.port.kind}, link ${data.port.link_up ? "up" : "down"}`,
-		"memcached port": listen.memcached,
-		"Redis port": listen.resp,
-		"Redis cluster port": listen.resp_cluster,
+		"memcached port": portText(listen.memcached, listen.memcached_tls),
+		"Redis port": portText(listen.resp, listen.resp_tls),
+		"Redis cluster port": portText(listen.resp_cluster, listen.resp_cluster_tls),
 		Memory: `${bytes(memory.allocated_bytes)} of ${bytes(memory.limit_bytes)}`,
-		Sessions: count(sessions),
+		"UDP client sessions": count(sessions),
 		...Object.fromEntries(workers.map((worker, number) => [`Worker ${number}`, workerText(worker)])),
 	};
 	list(at("self"), Object.entries(facts).flat(), (_, place) => place, (_, place) => make(place % 2 ? "dd" : "dt"), write);
@@ -88,7 +90,7 @@ function tellMoves(before, now) {
 	for (const job of now.filter(({ job: id }) => !known.has(id)))
 		tell(`Partition ${job.partition} begins to move from ${job.from} to ${job.to}`);
 	for (const job of before.filter(({ job: id }) => !going.has(id)))
-		tell(`The move of partition ${job.partition} has ended`);
+		tell(`The migration of partition ${job.partition} has ended`);
 }
 
 // ---- what is asked for ----

@@ -23,7 +23,7 @@ const PLOTS = [
 		],
 	},
 	{
-		name: "Time to answer, p99",
+		name: "Latency, p99",
 		write: nanoseconds,
 		lines: [
 			{ name: "all nodes", of: (sample) => ofCluster(sample, "p99Ns", sample.latency_p99_ns) },
@@ -47,7 +47,7 @@ const PLOTS = [
 		write: count,
 		lines: [
 			{ name: "each key once", of: (sample) => sample.totals?.keys ?? (grid.copies === 1 ? sample.cluster.items : null) },
-			{ name: "all copies", of: (sample) => sample.totals?.copies ?? sample.cluster.items },
+			{ name: "with replicas", of: (sample) => sample.totals?.copies ?? sample.cluster.items },
 		],
 		doubt: (sample) => (sample.totals?.uncounted > 0 ? `without ${plural(sample.totals.uncounted, "partition")}` : ""),
 	},

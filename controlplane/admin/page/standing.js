@@ -56,7 +56,7 @@ function drawUnmeasured() {
 	const answer = freshOverview();
 	const missing = answer?.nodes.filter((one) => answer.cluster.nodes_unmeasured.includes(one.name)) ?? [];
 	at("unmeasured").hidden = missing.length === 0;
-	write(at("unmeasured"), `The time to answer, reads and evictions leave out ${namesOf(missing)} (no answer).`);
+	write(at("unmeasured"), `Latency, reads and evictions leave out ${namesOf(missing)} (no answer).`);
 }
 
 function drawStanding() {
