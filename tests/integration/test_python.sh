@@ -6,10 +6,14 @@
 # shellcheck source=tests/integration/cluster_lib.sh
 . "$(dirname "$0")/cluster_lib.sh"
 
-# install_package: into $WORK/env, from this tree and without a registry.
+# install_package: into $WORK/env, from a git URL of this tree and without a registry.
 install_package() {
+	local git=(git --git-dir "$WORK/godwit.git" --work-tree "$TOP" -C "$TOP" -c user.name=test -c user.email=test@localhost)
+	git init -q --bare "$WORK/godwit.git"
+	"${git[@]}" add Makefile VERSION LICENSE scripts storage dataplane controlplane tests
+	"${git[@]}" commit -qm tree
 	python3 -m venv "$WORK/env" >"$WORK/output" 2>&1 || fail "python3 -m venv"
-	env PIP_NO_INDEX=1 BUILD="${BUILD#"$TOP"/}" flock "$BUILD" "$WORK/env/bin/pip" install "$TOP/dataplane/client/python" \
+	env PIP_NO_INDEX=1 BUILD=build OPT=-O0 "$WORK/env/bin/pip" install "git+file://$WORK/godwit.git#subdirectory=dataplane/client/python" \
 		>"$WORK/output" 2>&1 || fail "pip install"
 }
 
