@@ -28,14 +28,30 @@ def find_command(ctl, words):
     for size in (2, 1):
         result = run(ctl, "help", *words[:size])
         if len(words) >= size and result.returncode == 0:
-            return result.stdout
+            is_group = f"{words[0]} COMMAND" in result.stdout
+            return None if is_group and len(words) > 1 else result.stdout
     return None
+
+
+def check_suggestions(top: str, ctl: str) -> list[str]:
+    """No hint stands for a command that exists, and each command that a hint quotes exists."""
+    texts = list(messages(pathlib.Path(top, "controlplane/ctl/commands/suggestion.c")))
+    rows = [(names, hint) for names, hint in zip(texts, texts[1:]) if re.fullmatch(r" [a-z_/ -]+ ", names)]
+    assert len(rows) > 20, "no table of hints"
+    common, wrong = run(ctl, "help").stdout.split("\nglobal options:")[1], []
+    for names, hint in rows:
+        wrong += [f"'{name}' does not get its hint" for name in names.split() if hint not in run(ctl, "help", *name.split("/")).stderr]
+        for quoted in re.findall(r"(?<= )'(?!godwit)([^']+)'", hint):
+            page = find_command(ctl, quoted.split())
+            if page is None or any(option not in page + common for option in re.findall(r"--[a-z-]+", quoted)):
+                wrong.append(f"suggestion.c: {quoted}")
+    return wrong
 
 
 def main(top, godwitd, ctl):
     keys = set(KEY.findall(run(godwitd, "--help-config").stdout))
     assert len(keys) > 30, "no list of keys"
-    seen, wrong = 0, []
+    seen, wrong = 0, check_suggestions(top, ctl)
     for path in sorted(p for folder in ("controlplane", "dataplane") for p in pathlib.Path(top, folder).rglob("*.c")):
         for text in messages(path):
             # the client's own strings name fields of JSON like that

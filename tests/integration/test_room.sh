@@ -140,7 +140,7 @@ test_a_node_takes_no_more_of_its_share_than_fits() {
 	wait_until 30 logged a/4 'rebalance: is done'
 	wait_until 20 ctl a cluster check >/dev/null
 	! logged a/4 'too little memory for a partition' || fail "n4 was given more than fits"
-	wait_until 20 says 'node n4 has used.*There is room to lose a node' --wide cluster check
+	wait_until 20 says 'node n4 has used.*would also fit without any one node' --wide cluster check
 	wait_until 20 says 'node n4 has used' --wide rebalance --dry-run
 	ctl a flush >/dev/null
 	wait_until 30 says 'has used 0 % of its room' --wide cluster check
@@ -181,7 +181,7 @@ fills = [1 / (1 + node["free_bytes"] / (node["data_bytes"] + node["overhead_byte
 print(int(100 * min(fills) / max(fills)))')
 	echo "# ${MEMORIES[*]} MB: at the first refusal the emptiest node has $percent % of the fill of the fullest"
 	[ "$percent" -ge "$1" ] || fail "less than $1 %"
-	wait_until 20 says 'There is no room to lose' --wide cluster check
+	wait_until 20 says 'could not hold all items' --wide cluster check
 	wait_until 20 says 'no room to replace its copies' cluster check
 }
 

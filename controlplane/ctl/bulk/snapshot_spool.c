@@ -68,13 +68,13 @@ static enum ctl_exit copy_to_file(struct snapshot_spool *spool, struct ctl *ctl,
 	if (pipe_spool_place(kept) == PIPE_SPOOL_IN_MEMORY)
 		command_fail(ctl, CTL_OK,
 			     "warning: the copy of the pipe in %s takes memory, which a node may "
-			     "need; set TMPDIR to a folder on a disk",
+			     "need; set TMPDIR to a directory on a disk",
 			     pipe_spool_folder());
 	error = pipe_spool_place(kept) == PIPE_SPOOL_NOWHERE ? ENOSPC : fill_copy(&spool->copy);
 	if (error == ENOSPC)
 		return command_fail(ctl, CTL_ERROR,
 				    "cannot copy the snapshot from the pipe to %s: set TMPDIR to a "
-				    "writable folder with twice its size free, or name the file",
+				    "writable directory with twice its size free, or name the file",
 				    pipe_spool_folder());
 	return error == 0
 		       ? CTL_OK

@@ -6,6 +6,8 @@
 
 #include "controlplane/ctl/text/paragraph.h"
 
+#define COMMON_HELP_COLUMN 17u
+
 const struct command *const command_tables[] = {
 	commands_playground, commands_items,
 	commands_keys,       commands_export,
@@ -26,7 +28,7 @@ static const struct {
 	{ commands_keys, "all items at once" },
 	{ commands_node, "watching" },
 	{ commands_cluster, "the cluster" },
-	{ commands_migrations, "moving partitions" },
+	{ commands_migrations, "migrating partitions" },
 	{ commands_snapshots, "snapshots" },
 	{ commands_secure, "a new cluster, certificates and users" },
 };
@@ -107,6 +109,21 @@ void command_print_all(FILE *out, const char *group)
 				 command->arguments[0] ? " " : "", command->arguments);
 			paragraph_print_item(out, term, command->help, COMMAND_HELP_COLUMN);
 		}
+	}
+}
+
+void command_print_common(FILE *out)
+{
+	char *names[][2] = { { "playground" }, { "init" },   { "cluster", "check" },
+			     { "nodes" },      { "top" },    { "get" },
+			     { "set" },        { "import" }, { "backup" },
+			     { "restore" } };
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		int words;
+		const struct command *command = command_find(names[i][1] ? 2 : 1, names[i], &words);
+
+		paragraph_print_item(out, command->name, command->help, COMMON_HELP_COLUMN);
 	}
 }
 

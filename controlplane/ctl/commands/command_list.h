@@ -19,6 +19,9 @@ bool command_is_group(const char *word);
 /* The list of commands under their headings; only those of 'group', without headings, unless it is NULL. */
 void command_print_all(FILE *out, const char *group);
 
+/* Lists the ten commands that a new user needs first. */
+void command_print_common(FILE *out);
+
 /* Usage and details of one command. */
 void command_print(FILE *out, const struct command *command);
 

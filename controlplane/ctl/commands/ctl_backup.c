@@ -162,7 +162,7 @@ static enum ctl_exit verify(struct ctl *ctl, struct restore_sections *sections,
 		code = command_fail(
 			ctl, CTL_NO,
 			"warning: the room is not checked, because no disk has space for a copy of "
-			"the pipe; name a folder in TMPDIR, or use --prepare first");
+			"the pipe; name a directory in TMPDIR, or use --prepare first");
 	else if (sections->spool && outcome == ITEM_READER_BAD)
 		code = CTL_NO;
 	else if (outcome == ITEM_READER_UNREADABLE)
@@ -358,7 +358,7 @@ static enum ctl_exit run_restore(struct ctl *ctl, int argc, char **argv)
 
 const struct command commands_backup[] = {
 	{ "backup", "FILE", "save all items of a running cluster in one file",
-	  "FILE may be - for standard output. The command needs --server, --admin, and the right "
+	  "FILE may be - for standard output. The command needs the right "
 	  "to read all keys.\n"
 	  "The exit code is 0 only if the backup is complete, and only then is an older FILE "
 	  "replaced. It has every key that was there all the time, with a value that the key had "
@@ -370,11 +370,12 @@ const struct command commands_backup[] = {
 	  run_check, COMMAND_LOOKS },
 	{ "restore", "FILE [--overwrite] [--prepare]",
 	  "store the items of a backup in any running cluster",
-	  "FILE may be - for standard input. The command needs --server, --admin, and the right to "
+	  "FILE may be - for standard input. The command needs the right to "
 	  "write all keys.\n"
 	  "A key that the cluster has stays as it is, unless --overwrite is given. Keys that were "
 	  "deleted since the backup return.\n"
-	  "First the file is verified, and the room is checked. Partitions move if they would not "
+	  "First the file is verified, and free memory is checked. Partitions move if they would "
+	  "not "
 	  "fit otherwise, which needs the right admin. "
 	  "--prepare does only that, and stores nothing. A pipe is copied to "
 	  "$TMPDIR or /var/tmp for that; without space there, give it to --prepare first.\n"

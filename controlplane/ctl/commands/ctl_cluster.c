@@ -653,15 +653,15 @@ const struct command commands_cluster[] = {
 	{ "cluster status", "", "show the cluster as this node sees it, and what is wrong", NULL,
 	  run_status, COMMAND_LOOKS },
 	{ "cluster check", "[--strict] [--accept-data-loss] [--accept-mixed-settings]",
-	  "say what is wrong and what to do; exit code 1 if there is anything",
+	  "list problems and remedies; exit code 1 if there are any",
 	  "A loss of items is reported until you run godwitctl cluster accept-loss.\n"
 	  "Partitions that have lost items give exit code 1 only with --strict.\n"
-	  "So do some other problems, such as too little room to stop a node.\n"
+	  "So do some other problems, such as too little memory to stop a node.\n"
 	  "--accept-data-loss leaves losses out of this one check: for caches.\n"
 	  "--accept-mixed-settings leaves out settings and users that differ,\n"
 	  "and certificates of another CA: for a rolling restart.\n"
 	  "On a terminal or with --wide, it also says how many failures the cluster survives,\n"
-	  "which node fills first, whether there is room to lose one, and which ports are open.\n"
+	  "which node fills first, whether memory suffices without one, and which ports are open.\n"
 	  "Open ports and certificates that expire soon are advice, which leaves the exit code as "
 	  "it is.\n",
 	  run_check, COMMAND_LOOKS },
@@ -670,7 +670,7 @@ const struct command commands_cluster[] = {
 	  COMMAND_CHANGES },
 	{ "cluster copies", "1|2|3", "set how many nodes keep each partition",
 	  "Holds for the whole cluster, in place of cluster.copies, as long as any member runs.\n"
-	  "godwitctl cluster check tells when all copies are made.\n",
+	  "godwitctl cluster check tells when all replicas are made.\n",
 	  run_copies, COMMAND_CHANGES },
 	{ "cluster reload-keys", "", "let this node read its key file again", NULL, run_reload_keys,
 	  COMMAND_CHANGES_NODE },

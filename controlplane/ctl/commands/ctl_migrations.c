@@ -372,9 +372,10 @@ const struct command commands_migrations[] = {
 	  "Shares follow storage.memory, or cluster.weight if any node has one other than 100 or "
 	  "0.\n"
 	  "With replicas that holds for the copies, and the owners follow data.workers.\n"
-	  "It moves as few partitions as possible. --dry-run only shows the moves. With\n"
+	  "It moves as few partitions as possible. --dry-run only shows the plan. With\n"
 	  "cluster.auto_rebalance this happens automatically when the members change.\n"
-	  "--by load relieves the busiest worker instead, and says what the moves gain and copy. "
+	  "--by load relieves the busiest worker instead, and says what the migrations gain and "
+	  "copy. "
 	  "LOAD is operations plus KiB, per second. Such a plan gives way to repairs, joins and "
 	  "leaves: exit code 1 if not all its partitions arrive. With cluster.balance: load this "
 	  "happens automatically.\n",

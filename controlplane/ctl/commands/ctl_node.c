@@ -97,12 +97,13 @@ static enum ctl_exit run_memory(struct ctl *ctl, int argc, char **argv)
 }
 
 const struct command commands_node[] = {
-	{ "status", "", "show a node: workers, memory, sessions, port", NULL, run_status,
+	{ "status", "", "show a node: workers, memory, UDP sessions, port", NULL, run_status,
 	  COMMAND_LOOKS },
 	{ "health", "[--live | --ready]", "ask whether a node should get requests",
 	  "Exits with 0 for yes, 1 for no, and 3 without an answer. It needs no token. --live asks "
-	  "whether the node works at all, also while it loads, waits or stops. --ready asks whether "
-	  "it has had its share and its copies since its start, so that the next node may be "
+	  "whether the node works at all, also while it loads, waits or stops. --ready asks "
+	  "whether "
+	  "it has had its share and its replicas since its start, so that the next node may be "
 	  "restarted.\n",
 	  run_health, COMMAND_LOOKS },
 	{ "counters", "[--all]", "show the counters of a node since its start",

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Commands that look at requests: how long they take, slow ones, keys that are asked for most, and who asks. */
+/* Commands that look at requests: how long they take, slow ones, keys with the most requests, and who asks. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -140,7 +140,7 @@ static enum ctl_exit run_clients(struct ctl *ctl, int argc, char **argv)
 }
 
 const struct command commands_requests[] = {
-	{ "latency", "[--total]", "show how long the requests of a node take, by operation",
+	{ "latency", "[--total]", "show the latency of a node, by operation",
 	  "From the arrival of a request at the node to its reply, in the last seconds; --total: "
 	  "since the node started.\n"
 	  "P99 is the time that 99 of 100 requests did not exceed. What the network and the client "
@@ -156,14 +156,14 @@ const struct command commands_requests[] = {
 	  "CAUSE is move: its partition moved; or busy: the worker was busy or had no CPU.\n"
 	  "-o json also has the client's port, and the time in milliseconds.\n",
 	  run_slow, COMMAND_LOOKS },
-	{ "hot", "[--all]", "show the keys of the cluster that are asked for most",
+	{ "hot", "[--all]", "show the keys of the cluster with the most requests",
 	  "Estimated from samples of the last 15 seconds at most; a busy node uses only the last 1 "
 	  "to 5.\n"
 	  "The first 20 keys, or with --all up to 100 that have at least 0.2 % of their node's "
 	  "requests.\n",
 	  run_hot, COMMAND_LOOKS },
 	{ "clients", "[--memory]", "show the TCP clients with the most requests or memory",
-	  "The 20 clients of memcached's and Redis' ports that sent most in the last second;\n"
+	  "The 20 memcached and Redis clients that sent most in the last second;\n"
 	  "--memory: those for which a node holds the most commands, replies and values.\n"
 	  "A row adds up the connections of one host and user to one node and protocol.\n"
 	  "ADDRESS has the port of the connection that weighs most.\n",

@@ -94,7 +94,7 @@ static enum ctl_exit run_top(struct ctl *ctl, int argc, char **argv)
 }
 
 const struct command commands_top[] = {
-	{ "top", "[--once]", "show the cluster live: load, latency, memory, moves, hot keys",
+	{ "top", "[--once]", "watch load, latency, memory, migrations and hot keys",
 	  "Every second until you press q. --once prints the same once, as it does when the output "
 	  "is no terminal.\n"
 	  "The second line counts each key once. ITEMS and MEMORY of a node include its replicas. "

@@ -12,9 +12,11 @@
 #include "controlplane/ctl/commands/suggestion.h"
 #include "storage/base/release.h"
 
+#define USAGE "usage: godwitctl [global options] COMMAND [ARGUMENTS]\n"
+
 static void print_help(FILE *out)
 {
-	fputs("usage: godwitctl [global options] COMMAND [ARGUMENTS]\n", out);
+	fputs(USAGE, out);
 	command_print_all(out, NULL);
 	fputs("\nthis program:\n"
 	      "  help [COMMAND]              explain a command\n"
@@ -111,7 +113,11 @@ static enum ctl_exit run_once(struct ctl *ctl, int argc, char **argv)
 	int words;
 
 	if (argc == 0) {
-		print_help(ctl->err);
+		fputs(USAGE "\n", ctl->err);
+		command_print_common(ctl->err);
+		fputs("\n'godwitctl help' lists all commands; 'godwitctl help COMMAND' explains "
+		      "one.\n",
+		      ctl->err);
 		return CTL_USAGE;
 	}
 	if (is_one_of(argv[0], "help", "--help", "-h"))

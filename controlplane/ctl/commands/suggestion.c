@@ -10,12 +10,8 @@
 
 #define NAME_SIZE_MAX 24u
 
-#define NO_LIST                                                                                    \
-	"keys cannot be listed; 'godwitctl status' tells how many there are, 'godwitctl exists "   \
-	"KEY' looks for one"
-
 static const struct {
-	const char *words; /* names, each between blanks */
+	const char *words; /* Each name stands between blanks. A slash joins two words. */
 	const char *hint;
 } others[] = {
 	{ " del rm remove unlink erase ", "did you mean 'delete'?" },
@@ -24,25 +20,39 @@ static const struct {
 	{ " put store write mset ", "did you mean 'set'?" },
 	{ " setex psetex ", "did you mean 'set KEY VALUE --ttl TIME'?" },
 	{ " setnx insert create ", "did you mean 'add'?" },
-	{ " read fetch mget cat show ", "did you mean 'get'?" },
+	{ " read fetch mget cat show hget hgetall ", "did you mean 'get'?" },
 	{ " gets ", "did you mean 'get KEY -o json'? It prints the version too" },
 	{ " gat getex ", "did you mean 'get-and-touch'?" },
-	{ " prepend ", "bytes can only be added at the end: did you mean 'append KEY VALUE'?" },
-	{ " auth login ", "items need no password; commands about nodes take --token-file FILE" },
+	{ " auth login ", "each command authenticates with --ca-file FILE and --token-file FILE" },
+	{ " acl users user/list user/ls user/show ",
+	  "the users are the lines of the nodes' users.file; see 'godwitctl user add'" },
+	{ " user/delete user/del user/rm ", "did you mean 'user remove'?" },
+	{ " cluster/add cluster/add-node cluster/meet node/add member/add add-node ",
+	  "'godwitctl host add FOLDER HOST' prepares a new host; a node that runs already joins by "
+	  "'cluster join'" },
+	{ " cluster/forget cluster/del-node cluster/delete ",
+	  "did you mean 'cluster leave', or 'cluster remove' for a dead node?" },
+	{ " cluster/info ", "did you mean 'cluster status'?" },
+	{ " cluster/init ", "did you mean 'init'?" },
+	{ " cluster/rebalance cluster/reshard ", "did you mean 'rebalance'?" },
 	{ " expire pexpire ", "did you mean 'touch KEY TIME'?" },
 	{ " persist ", "did you mean 'touch KEY never'?" },
 	{ " pttl ", "did you mean 'ttl'?" },
 	{ " stats stat metrics ", "did you mean 'counters', or 'status'?" },
-	{ " dbsize count uptime ", "did you mean 'status'?" },
-	{ " monitor top watch ", "did you mean 'counters --watch'?" },
-	{ " members node peers hosts ", "did you mean 'nodes'?" },
-	{ " shards slots ", "did you mean 'partitions'?" },
-	{ " move ", "did you mean 'migrate'?" },
+	{ " dbsize ", "did you mean 'count'?" },
+	{ " uptime ", "did you mean 'status'?" },
+	{ " monitor watch ", "did you mean 'top', or 'counters --watch'?" },
+	{ " members node peers hosts cluster/nodes cluster/members cluster/list ",
+	  "did you mean 'nodes'?" },
+	{ " shards slots cluster/shards cluster/slots cluster/partitions partition/list ",
+	  "did you mean 'partitions'?" },
+	{ " move partition/move ", "did you mean 'migrate'?" },
 	{ " join ", "did you mean 'cluster join'?" },
 	{ " leave drain ", "did you mean 'cluster leave'?" },
-	{ " check health doctor ", "did you mean 'cluster check'?" },
+	{ " check doctor cluster/health ", "did you mean 'cluster check'?" },
 	{ " claim ", "did you mean 'partition claim'?" },
-	{ " keys key scan ls list dump ", NO_LIST },
+	{ " key scan ls list ", "did you mean 'keys'?" },
+	{ " dump ", "did you mean 'export', or 'backup FILE'?" },
 	{ " flushall flushdb flush_all clear ", "'godwitctl flush' deletes all items" },
 	{ " save bgsave ", "run 'godwitctl snapshot save' or 'godwitctl backup FILE'" },
 	{ " config ", "options are given to godwitd: see 'godwitd --help'" },
@@ -50,10 +60,11 @@ static const struct {
 				  "take the node out of its cluster" },
 };
 
-static const char *hint_of_others(const char *word)
+static const char *hint_of_others(const char *word, const char *second)
 {
 	char spaced[NAME_SIZE_MAX + 3];
-	int size = snprintf(spaced, sizeof(spaced), " %s ", word);
+	int size =
+		snprintf(spaced, sizeof(spaced), " %s%s%s ", word, second ? "/" : "", second ?: "");
 
 	if (size <= 2 || (size_t)size >= sizeof(spaced) || strchr(word, ' '))
 		return NULL;
@@ -102,14 +113,13 @@ static const char *nearest_name(int argc, char **argv)
 
 bool suggestion_for(char hint[SUGGESTION_SIZE], int argc, char **argv)
 {
-	const char *other = argc > 0 ? hint_of_others(argv[0]) : NULL;
+	const char *of_two = argc > 1 ? hint_of_others(argv[0], argv[1]) : NULL;
+	const char *other = of_two || argc == 0 ? of_two : hint_of_others(argv[0], NULL);
 	const char *nearest = other ? NULL : nearest_name(argc, argv);
 
 	if (other)
 		snprintf(hint, SUGGESTION_SIZE, "%s", other);
 	else if (nearest)
 		snprintf(hint, SUGGESTION_SIZE, "did you mean '%s'?", nearest);
-	if (!other && !nearest && argc > 1 && command_is_group(argv[0]))
-		return suggestion_for(hint, argc - 1, argv + 1); /* "cluster nodes" is "nodes" */
 	return other || nearest;
 }

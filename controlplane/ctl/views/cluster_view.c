@@ -141,12 +141,14 @@ void cluster_view_room(const json_t *reply, FILE *out)
 	paragraph_print_field(
 		out, "memory", LABEL_WIDTH,
 		"node %s has used %" PRIu64
-		" %% of its room for items. It will be the first to fill up, when %" PRIu64
-		" %% of the cluster's room is used. %s%s",
+		" %% of its memory for items. It will be the first to fill up, when %" PRIu64
+		" %% of the cluster's memory is used. %s%s",
 		json_text_at(reply, "room.fills_first"),
 		json_integer_at(reply, "room.fill_percent"),
 		json_integer_at(reply, "room.usable_percent"),
-		needed[0] ? "There is no room to lose " : "There is room to lose a node", needed);
+		needed[0] ? "The other nodes could not hold all items and replicas without node "
+			  : "The items would also fit without any one node",
+		needed);
 }
 
 const char *cluster_view_state(const json_t *node)

@@ -181,7 +181,7 @@ int request_view_clients(const json_t *clients, const char *order, FILE *out)
 	request_view_silent(clients, out);
 	if (json_array_size(table.rows) > 0)
 		return json_table_print(&table, out);
-	fputs("no client has used memcached's or Redis' port in the last second\n", out);
+	fputs("no client has used the memcached or Redis port in the last second\n", out);
 	return 0;
 }
 

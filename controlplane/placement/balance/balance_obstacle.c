@@ -92,7 +92,7 @@ const char *balance_find_obstacle(const struct cluster *cluster)
 {
 	const struct partition_set *planned = placement_yielding(cluster);
 	const struct membership *members = cluster_members(cluster);
-	uint32_t managers = 0;
+	uint32_t data_nodes = 0;
 
 	if (!cluster_is_serving(cluster) || !cluster_sees_majority(cluster))
 		return "the planner reaches no majority";
@@ -106,8 +106,8 @@ const char *balance_find_obstacle(const struct cluster *cluster)
 
 		if (obstacle)
 			return obstacle;
-		managers += member && member->node.weight > 0;
+		data_nodes += member && member->node.weight > 0;
 	}
-	return look_at_partitions(cluster, MIN(managers, 1 + cluster_backups_wanted(cluster)),
+	return look_at_partitions(cluster, MIN(data_nodes, 1 + cluster_backups_wanted(cluster)),
 				  planned);
 }

@@ -19,7 +19,7 @@ const char *balance_finding_text(enum balance_finding finding)
 {
 	static const char *const texts[] = {
 		[BALANCE_IDLE] = "there is no load",
-		[BALANCE_LOW] = "no worker has the load of cluster.balance_floor",
+		[BALANCE_LOW] = "the load of every worker is below cluster.balance_floor",
 		[BALANCE_LEVEL] = "the load is level",
 		[BALANCE_HOT_KEY] =
 			"one key causes the load, and no move can divide it (see godwitctl hot)",

@@ -101,6 +101,7 @@ static void what_is_no_command_is_wrong_usage(void)
 	CU_ASSERT_EQUAL(run.code, CTL_USAGE);
 	CU_ASSERT_STRING_EQUAL(run.out, "");
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "usage: godwitctl"));
+	CU_ASSERT(strstr(run.err, "\n  init ") && strlen(run.err) < 1000);
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, nothing, CTL_WORDS("cluster"));
 	CU_ASSERT_EQUAL(run.code, CTL_USAGE);

@@ -30,11 +30,11 @@ static void names_of_other_servers_are_known(void)
 	check("expire", NULL, "'touch KEY TIME'");
 	check("flushall", NULL, "'godwitctl flush' deletes all items");
 	check("flush_all", NULL, "'godwitctl flush' deletes all items");
-	check("keys", "*", "cannot be listed");
-	check("ls", NULL, "cannot be listed");
+	check("scan", "0", "'keys'");
+	check("user", "list", "users.file");
 	check("cluster", "nodes", "'nodes'");
 	check("cluster", "slots", "'partitions'");
-	check("prepend", "key", "'append KEY VALUE'");
+	check("cluster", "add", "godwitctl host add");
 	check("auth", "secret", "--token-file");
 }
 
@@ -51,6 +51,7 @@ static void slips_find_the_nearest_name(void)
 static void what_is_like_nothing_gets_no_hint(void)
 {
 	check("frobnicate", NULL, "");
+	check("cluster", "append", "");
 	check("x", NULL, "");
 	check("", NULL, "");
 	check("a-word-that-is-longer-than-every-name-of-a-command", "and another one", "");
