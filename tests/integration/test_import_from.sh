@@ -25,6 +25,11 @@ copy() {
 	at 1 import --from "$@"
 }
 
+subscribe_to() {
+	start_server "$1" 6390 redis-cli -p 6390 subscribe "$1"
+	wait_until 10 grep -q "$1" "$WORK/$1.log"
+}
+
 from_redis() {
 	in_net a /usr/bin/python3 "$TOP/docs/examples/from_redis.py" "$@"
 }
@@ -81,8 +86,13 @@ test_what_does_not_fit_godwit_is_named() {
 	expect_outcome 1 'no cluster is named.* 4 left out' ctl a import --check --from $OLD
 	old flushall >"$WORK/output"
 	expect_outcome 1 'check has failed.* 0 left out' ctl a import --check --from $OLD
-	printf '%s\n' 'config resetstat' 'publish __sentinel__:hello x' | old >"$WORK/output"
-	expect_outcome 0 'Sentinel.*no certain obstacle.*its use of publish;' ctl a import --check --from $OLD
+	printf '%s\n' 'config resetstat' 'publish news x' 'acl setuser blind on nopass ~* +@all -pubsub' | old >"$WORK/output"
+	expect_outcome 1 'calls of publish.*check has failed' ctl a import --check --from $OLD
+	expect_outcome 0 "may be Sentinel's" ctl a import --check --from redis://blind:x@127.0.0.1:6390
+	subscribe_to __sentinel__:hello
+	expect_outcome 0 'Sentinel.*no certain obstacle.*its use of .*publish' ctl a import --check --from $OLD
+	subscribe_to news
+	expect_outcome 1 'calls of subscribe.*check has failed' ctl a import --check --from $OLD
 	old restore key 0 payload >"$WORK/output" || true
 	expect_match "RESTORE" "$(ctl a import --check --from $OLD 2>&1)" 'calls of restore: '
 }

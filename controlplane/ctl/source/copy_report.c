@@ -74,7 +74,7 @@ static const char *sort_command(const char *name, const char **limit)
  */
 static const char *doubt_of(const struct copy_report *report, const char *name)
 {
-	if (is_among(OF_SENTINEL, name, strlen(name)))
+	if (report->may_have_sentinel && is_among(OF_SENTINEL, name, strlen(name)))
 		return "the calls may be Sentinel's";
 	return report->is_partial ? "the calls may be for keys that stay in the source" : NULL;
 }

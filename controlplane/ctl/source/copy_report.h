@@ -9,6 +9,7 @@ struct copy_report {
 	bool is_check;
 	/* Some keys stay in the source by a prefix or a database, and its commands may be for those. */
 	bool is_partial;
+	bool may_have_sentinel;
 	uint64_t copied;
 	/* The cluster had so many of the copied keys before. */
 	uint64_t replaced;

@@ -346,12 +346,30 @@ static bool read_databases(struct reading *it)
 	return true;
 }
 
+/* Sentinel stays subscribed to one channel. A refusal leaves open whether it is there. */
+static bool look_for_sentinel(struct source *source, struct redis_link *link)
+{
+	redisReply *reply;
+
+	redis_link_send(link, "PUBSUB CHANNELS");
+	reply = redis_link_read(link);
+	if (!reply)
+		return false;
+	source->may_have_sentinel |=
+		!redis_is_array_of(reply, REDIS_REPLY_STRING) ||
+		(reply->elements == 1 && strcmp(reply->element[0]->str, "__sentinel__:hello") == 0);
+	freeReplyObject(reply);
+	return true;
+}
+
 static bool report_server(struct source *source, struct redis_link *link)
 {
 	redisReply *info = ask_for_info(link, NULL);
 	bool is_good = info && (!source->commands ||
 				add_info(link, "commandstats", "cmdstat_", source->commands));
 
+	if (is_good && json_object_get(source->commands, "publish"))
+		is_good = look_for_sentinel(source, link);
 	if (is_good)
 		source->used_bytes += strtoull(find_field(info, "\nused_memory:"), NULL, 10);
 	freeReplyObject(info);

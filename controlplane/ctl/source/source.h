@@ -46,6 +46,8 @@ struct source {
 	json_t *other_databases;
 	/* Unless this is NULL, it adds up the calls of each command too, by its name. */
 	json_t *commands;
+	/* With 'commands', it sets this if Sentinel may be the only user of a server's channels. */
+	bool may_have_sentinel;
 
 	/* This identifies the process of a single server. It is empty if that is not known. */
 	char process[SOURCE_PROCESS_SIZE];

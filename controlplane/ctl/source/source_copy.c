@@ -203,6 +203,7 @@ static enum ctl_exit survey_sources(struct copy *copy)
 		if (!reader_of(source)->survey(source))
 			return fail_to_read(copy, source, CTL_UNREACHABLE);
 		copy->key_count += source->key_count;
+		copy->report.may_have_sentinel |= source->may_have_sentinel;
 	}
 	return CTL_OK;
 }
