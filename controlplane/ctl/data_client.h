@@ -11,6 +11,9 @@
 /* Whether this host is in the network of the default address of a node with an interface. Such a node has no socket that would show it. */
 bool data_client_has_default_network(void);
 
+/* Returns whether the client has reached another node than that at ctl->admin, although both have the same data address. */
+bool data_client_has_namesake(const struct ctl *ctl, const struct godwit *client);
+
 /* Opens ctl->server. If that is a default where no node is, it becomes the data address of the node at ctl->admin.
  * With HTTPS and a secret or a certificate it logs in at ctl->admin, and seals.
  * 'no_wait': does not ask for a session yet. CTL_OK, or another code after a line to ctl->err. */

@@ -92,6 +92,14 @@ test_a_command_on_all_items_does_not_mix_up_two_clusters() {
 	expect_equal "flush without an admin port" "$(GODWIT_SERVER=127.0.0.2 GODWIT_ADMIN=127.0.0.9 code_of ctl a flush)" 0
 }
 
+# play_distant_node SED_SCRIPT: the tunnel leads to a node that has the same data address as a node here.
+play_distant_node() {
+	local route
+	for route in status nodes; do
+		ctl a -o json $route | sed "$1" >"$WORK/v1/$route"
+	done
+}
+
 test_the_admin_address_is_enough() {
 	net_create a
 	socket_node 2 --set cluster.listen=none
@@ -102,17 +110,24 @@ test_the_admin_address_is_enough() {
 	expect_equal "after a flush" "$(code_of ctl a get k)" 1
 	ctl a restore "$WORK/backup" &>"$WORK/output"
 	expect_equal "after a restore" "$(ctl a export 2>"$WORK/output")" '{"key":"k","value":"v"}'
+
+	mkdir "$WORK/v1"
+	start_server tunnel 7790 python3 -m http.server -b 127.0.0.1 -d "$WORK" 7790
+	play_distant_node 's/"boot_id": *"[^"]*"/"boot_id": "1"/'
+	expect_equal "through a tunnel" "$(code_of ctl a -a 127.0.0.1:7790 set k wrong)" 2
+	expect_match "reason" "$(cat "$WORK/output")" 'another node answers there'
+	play_distant_node s/boot_id/other/
+	expect_equal "to a node of 0.5.0" "$(code_of ctl a -a 127.0.0.1:7790 --timeout 500ms set k wrong)" 3
+
 	socket_node 1 --set cluster.listen=none
 	expect_equal "a node at the default address is still the one that is read" "$(code_of ctl a get k)" 1
+	expect_match "warning" "$(cat "$WORK/output")" 'not of the same cluster'
+	expect_equal "a write beside it" "$(code_of ctl a set k wrong)" 2
 	expect_equal "its own admin address" "$(code_of ctl a -a 127.0.0.1 flush)" 0
 	expect_equal "a dead admin address" "$(code_of ctl a -a 127.0.0.9 flush)" 2
-
-	# This plays a tunnel to a distant node that has the same data address as the node here.
-	mkdir "$WORK/v1"
-	ctl a -o json status | sed s/127.0.0.2/127.0.0.1/ >"$WORK/v1/status"
-	start_server tunnel 7790 python3 -m http.server -b 127.0.0.1 -d "$WORK" 7790
-	expect_equal "through a tunnel" "$(code_of ctl a -a 127.0.0.1:7790 flush)" 2
-	expect_match "reason" "$(cat "$WORK/output")" 'another node answers there'
+	play_distant_node s/127.0.0.2/127.0.0.1/g
+	expect_equal "a flush through a tunnel" "$(code_of ctl a -a 127.0.0.1:7790 flush)" 2
+	expect_equal "a write through a tunnel" "$(code_of ctl a -a 127.0.0.1:7790 set k wrong)" 2
 }
 
 missing_keys() {

@@ -44,10 +44,17 @@ post() {
 		--json "${2:-}" "$1/v1/tickets"
 }
 
+test_a_login_needs_only_admin_addresses() {
+	net_create a
+	make_files 127.0.0.2
+	GODWIT_TOKEN_FILE=$FILES/admin.secret socket_node 2 --set cluster.listen=none "${SECURE[@]}"
+	as admin -a 127.0.0.2:7781 set shop:1 apples >/dev/null
+	expect_equal "a user with a prefix" "$(as shop -a '127.0.0.9:7789, 127.0.0.2:7781,' get shop:1)" apples
+}
+
 test_godwitctl_has_its_users_rights() {
 	lone_node --set tls.client_ca_file="$WORK/secrets/ca.pem" --set tls.client_certificates=optional --set memcached.tls_listen=127.0.0.1:11212
 	as shop set shop:1 apples >/dev/null
-	expect_equal "with only admin addresses" "$(GODWIT_SERVER='' as shop -a '127.0.0.1:7789, 127.0.0.1:7781,' get shop:1)" apples
 	head -c 200000 /dev/urandom >"$WORK/large"
 	as shop set shop:large - <"$WORK/large" >/dev/null
 	as shop get shop:large --raw | cmp - "$WORK/large"

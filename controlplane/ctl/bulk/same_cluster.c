@@ -38,7 +38,8 @@ static bool may_mean_other_address(const struct ctl *ctl, enum ctl_use use)
 		return false;
 	if (use == CTL_USE_ALL_ITEMS)
 		return true;
-	if (other > used && (other == CTL_BY_OPTION || ctl->command->effect == COMMAND_CHANGES))
+	if (other > used && (other == CTL_BY_OPTION || use == CTL_USE_ITEM ||
+			     ctl->command->effect == COMMAND_CHANGES))
 		return true;
 	return used != other && has_playground_at_defaults();
 }
@@ -59,7 +60,8 @@ static bool are_of_two_clusters(const struct ctl *ctl)
 	    data_client_open(&quiet, false, &client) == CTL_OK) {
 		/* An empty map proves nothing. */
 		are_two = godwit_node(client, 0, &(struct godwit_node){ 0 }) == GODWIT_OK &&
-			  key_listing_check_client(&quiet, client, nodes) != CTL_OK;
+			  (key_listing_check_client(&quiet, client, nodes) != CTL_OK ||
+			   data_client_has_namesake(&quiet, client));
 		godwit_close(client);
 	}
 	data_client_forget_login(&quiet);
@@ -88,8 +90,7 @@ enum ctl_exit same_cluster_check(struct ctl *ctl, enum ctl_use use)
 			ctl, is_harmless ? CTL_OK : CTL_USAGE,
 			"%s: the data port %s (%s) and the admin address %s (%s) are not of the "
 			"same cluster, and this command goes to the %s: name the data port with "
-			"--server "
-			"and the admin address with --admin, or unset both",
+			"--server and the admin address with --admin, or unset both",
 			is_harmless ? "warning" : "nothing was done", ctl->server,
 			origin_text(ctl->server_origin, "GODWIT_SERVER", "--server"), ctl->admin,
 			origin_text(ctl->admin_origin, "GODWIT_ADMIN", "--admin"),
