@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #include "controlplane/util/printable.h"
-#include "dataplane/wire/wire_hash.h"
 #include "controlplane/ctl/text/table.h"
 #include "dataplane/wire/wire_hash.h"
 

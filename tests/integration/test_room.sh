@@ -143,7 +143,7 @@ test_a_node_takes_no_more_of_its_share_than_fits() {
 	wait_until 20 says 'node n4 has used.*would also fit without any one node' --wide cluster check
 	wait_until 20 says 'node n4 has used' --wide rebalance --dry-run
 	ctl a flush >/dev/null
-	wait_until 30 says 'has used 0 % of its room' --wide cluster check
+	wait_until 30 says 'has used 0 % of its memory' --wide cluster check
 	ctl a rebalance >/dev/null
 	wait_until 20 says 'n4 will be full when only 4. % of the cluster' cluster check
 }

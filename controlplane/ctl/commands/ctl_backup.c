@@ -375,8 +375,7 @@ const struct command commands_backup[] = {
 	  "A key that the cluster has stays as it is, unless --overwrite is given. Keys that were "
 	  "deleted since the backup return.\n"
 	  "First the file is verified, and free memory is checked. Partitions move if they would "
-	  "not "
-	  "fit otherwise, which needs the right admin. "
+	  "not fit otherwise, which needs the right admin. "
 	  "--prepare does only that, and stores nothing. A pipe is copied to "
 	  "$TMPDIR or /var/tmp for that; without space there, give it to --prepare first.\n"
 	  "The exit code is 0 only if the restore is complete. After a failure, run it again.\n",

@@ -102,9 +102,8 @@ const struct command commands_node[] = {
 	{ "health", "[--live | --ready]", "ask whether a node should get requests",
 	  "Exits with 0 for yes, 1 for no, and 3 without an answer. It needs no token. --live asks "
 	  "whether the node works at all, also while it loads, waits or stops. --ready asks "
-	  "whether "
-	  "it has had its share and its replicas since its start, so that the next node may be "
-	  "restarted.\n",
+	  "whether it has had its share and its replicas since its start, so that the next node "
+	  "may be restarted.\n",
 	  run_health, COMMAND_LOOKS },
 	{ "counters", "[--all]", "show the counters of a node since its start",
 	  "--all also shows counters that are zero.\n", run_counters, COMMAND_LOOKS },

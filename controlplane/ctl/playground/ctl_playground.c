@@ -182,12 +182,10 @@ const struct command commands_playground[] = {
 	  "migrate partitions slowly, to watch on the status page",
 	  "In each of 4 rounds (1 to 9), every node fills one of its partitions with 2 MiB and "
 	  "moves it to a node that has no replica of it, which takes about 8 seconds. Meanwhile "
-	  "the "
-	  "command sends 5,000 operations a second, and verifies each value that it reads.\n"
+	  "the command sends 5,000 operations a second, and verifies each value that it reads.\n"
 	  "It limits migrations to 256 KiB a second. The nodes lift that limit by themselves "
-	  "within "
-	  "4 seconds after the command has ended, even if it was killed. Its keys begin with "
-	  "move: or skew: and expire within 10 minutes.\n",
+	  "within 4 seconds after the command has ended, even if it was killed. Its keys begin "
+	  "with move: or skew: and expire within 10 minutes.\n",
 	  run_move, COMMAND_CHANGES },
 	{ 0 },
 };
