@@ -67,7 +67,7 @@ test_the_first_playground() {
 
 test_the_page_about_guarantees() {
 	net_create a
-	start_playground
+	start_playground --slots
 	run_page guarantees.md
 }
 
@@ -163,7 +163,7 @@ test_the_readme() {
 	ip netns exec "$(net_name a)" redis-server --save '' --dir "$WORK" >"$WORK/redis.log" 2>&1 &
 	echo $! >>"$WORK/pids"
 	wait_until 10 grep -qs 'eady to accept' "$WORK/redis.log"
-	start_playground
+	start_playground --slots
 	ln -s "$GODWITCTL" "$WORK/godwitctl"
 	wait_until 10 grep -q redis:// "$WORK/playground.log"
 	PORT=$(sed -n 's,.*redis://.*:,,p' "$WORK/playground.log") run_page ../README.md

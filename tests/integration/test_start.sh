@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# One cluster follows docs/start.md, docs/production.md and docs/operations.md. at_machine says what stands in for a machine.
+# One cluster follows docs/start.md, docs/bypass.md, docs/production.md and docs/operations.md. at_machine says what stands in for a machine.
 #
 #	a, b, c   10.0.0.1 to .3 --+
 #	d, e      10.0.0.4, .5   --+-- bridge in namespace hub
@@ -99,6 +99,29 @@ test_the_first_page_leads_to_a_cluster_that_survives_a_machine() {
 	"$AT" a 'systemctl start godwitd'
 	wait_until 30 has_shares "21 21 22" as_admin
 	expect_equal "what was written while it was off" "$(as_admin --server 10.0.0.1 get greeting)" again
+}
+
+# `make vm-test` follows the section on a bound card.
+test_the_guide_to_the_bypass_loses_no_request() {
+	local machine line
+	form_the_first_cluster
+	install -t "$WORK/bin" "$BUILD/godwit-bench"
+	for machine in $NODES; do
+		install -D -t "$WORK/$machine/usr/share/doc/godwit" "$TOP/scripts/service/godwitd-nic.conf"
+	done
+	follow bypass.md 'Switch to'
+	for machine in b c; do
+		while read -r line; do
+			"$AT" $machine "$line"
+		done < <(sed -n 's/^    a\$ //p' "$TOP/docs/bypass.md")
+		wait_until 60 as_admin --admin "10.0.0.${NUMBERS[$machine]}:7781" cluster check --strict >"$WORK/output"
+	done
+	follow bypass.md 'Migrate under load'
+	expect_all_followed bypass.md
+	for machine in $NODES; do
+		expect_match "frames that $machine got by XDP" "$(as_admin --admin "10.0.0.${NUMBERS[$machine]}:7781" -o json counters)" \
+			'"node_xdp_received": ?[0-9]{4}'
+	done
 }
 
 # follow_init ARGUMENT...: takes the steps that init prints.

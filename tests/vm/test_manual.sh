@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Runs in the emulated machine: follows "Bare metal" of docs/reference/nics.md to the letter, with a NIC at the address that it names, up to
+# Runs in the emulated machine: follows "Bind a card" of docs/bypass.md to the letter, with a NIC at the address that it names, up to
 # the last command before the reboot. At the machine's next start it sees what is left. Clients have the NIC 0000:00:04.0.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/../integration/lib.sh"
@@ -10,7 +10,7 @@ cd "$TOP" || exit
 
 # The commands of the section, one a line, without comments.
 commands() {
-	sed -n '/^## Bare metal/,/^## /s/^    //p' docs/reference/nics.md | sed 's/ *#.*//'
+	sed -n '/^## Bind a card/,/^## /s/^    //p' docs/bypass.md | sed 's/ *#.*//'
 }
 
 godwitd_answers() {
