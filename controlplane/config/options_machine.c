@@ -8,11 +8,16 @@
 #include <linux/in6.h>
 #include <net/if.h>
 #include <netinet/in.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "controlplane/util/deadline.h"
+#include "storage/base/thread_start.h"
+
+#define LOOKUPS_MS 5000u /* for all names of cluster.join together */
 #define VARIABLE_PREFIX "env:"
 #define LINK_LOCAL_IPV4 0xa9feu /* 169.254.0.0/16 */
 
@@ -321,6 +326,47 @@ static uint32_t resolve_address(struct options *options, const struct machine *m
 
 /* ---- this host's entry of cluster.join ---- */
 
+/* The resolver cannot be interrupted, so a thread asks it. Whoever is done last frees this. */
+struct lookup {
+	char name[OPTION_HOST_SIZE];
+	struct node_address found[OPTION_ENDPOINT_COUNT_MAX];
+	int count;
+	atomic_bool is_one_done;
+};
+
+static void *run_lookup(void *argument)
+{
+	struct lookup *lookup = argument;
+
+	lookup->count =
+		node_address_look_up(lookup->name, lookup->found, OPTION_ENDPOINT_COUNT_MAX);
+	if (atomic_exchange(&lookup->is_one_done, true))
+		free(lookup);
+	return NULL;
+}
+
+static int look_up_in_time(const char *name, struct node_address *addresses, uint32_t ms_max)
+{
+	const struct timespec until = deadline_after_ms(ms_max);
+	struct lookup *lookup = calloc(1, sizeof(*lookup));
+	pthread_t thread;
+	int count;
+
+	if (!lookup)
+		return 0;
+	snprintf(lookup->name, sizeof(lookup->name), "%s", name);
+	if (thread_start(&thread, run_lookup, lookup) == 0) {
+		if (pthread_clockjoin_np(thread, NULL, CLOCK_MONOTONIC, &until) != 0)
+			pthread_detach(thread);
+		if (!atomic_exchange(&lookup->is_one_done, true))
+			return 0;
+	}
+	memcpy(addresses, lookup->found, sizeof(lookup->found));
+	count = lookup->count;
+	free(lookup);
+	return count;
+}
+
 struct own_entry {
 	/* This counts the entries that stand for this host. The next two fields are of the last. */
 	uint32_t count;
@@ -329,6 +375,7 @@ struct own_entry {
 	struct node_address listed;
 	/* From this address the host reaches the first other entry that has a route. */
 	struct node_address routed;
+	bool has_unknown_name;
 };
 
 /* Debian lets a host's own name stand for 127.0.1.1, which tells the entry but not the address. */
@@ -355,7 +402,6 @@ static void match_entry(struct own_entry *own, const struct machine *machine, co
 	}
 }
 
-/* Each name takes at most the time-out of the system's resolver. */
 static struct own_entry find_own_entry(const struct option_endpoints *join,
 				       const struct machine *machine)
 {
@@ -366,42 +412,45 @@ static struct own_entry find_own_entry(const struct option_endpoints *join,
 	for (uint32_t i = 0; i < join->host_count; i++) {
 		struct node_address found[OPTION_ENDPOINT_COUNT_MAX];
 		const char *name = join->hosts[i].name;
-		const int count = machine->look_up(name, found, OPTION_ENDPOINT_COUNT_MAX);
+		const int count = machine->look_up(name, found, LOOKUPS_MS / join->host_count);
 
+		own.has_unknown_name |= count <= 0;
 		match_entry(&own, machine, name, found, count);
 	}
 	return own;
 }
 
-/* Applies data.address_from_join. An address, a device or an announced host that is set stays. */
-static uint32_t follow_join(struct options *options, const struct machine *machine, FILE *errors)
+/* Applies data.address_from_join. An address, a device or an announced host that is set stays.
+ * If the list tells nothing, `auto` keeps its usual meaning, so that a node starts without DNS.
+ */
+static void follow_join(struct options *options, const struct machine *machine)
 {
 	const struct option_endpoints *join = &options->cluster_join;
 	struct option_address *address = &options->data_address, chosen = { 0 };
+	const bool is_auto = node_address_is_none(&address->host) && !address->interface[0];
 	struct own_entry own;
+	bool is_found;
 
-	if (!options->data_follows_join || join->count + join->host_count == 0)
-		return 0;
+	if (!options->data_follows_join || join->count + join->host_count == 0 ||
+	    (!is_auto && options->resp_cluster_advertise[0]))
+		return;
 	own = find_own_entry(join, machine);
 	if (own.count == 1 && own.name && !options->resp_cluster_advertise[0])
 		snprintf(options->resp_cluster_advertise, OPTION_TEXT_SIZE, "%s", own.name);
-	if (!node_address_is_none(&address->host) || address->interface[0])
-		return 0;
 	chosen.host = node_address_is_none(&own.listed) ? own.routed : own.listed;
-	if (own.count > 1 ||
-	    !find_address(machine->interfaces, node_address_family(&chosen.host), &chosen)) {
-		options_mistake(
-			options, errors, "data.address", "%s, or set this host's address",
-			own.count > 1
-				? "several entries of cluster.join are this host: list it once"
-				: "this host neither has nor reaches an address of cluster.join: "
-				  "check that list, the network and DNS");
-		return give_up(options, "data.address");
-	}
+	is_found = own.count <= 1 &&
+		   find_address(machine->interfaces, node_address_family(&chosen.host), &chosen);
+	if ((is_auto && !is_found) || (own.count == 0 && own.has_unknown_name))
+		options_note_doubt(options, "data.address",
+				   "cluster.join does not tell this host's address, so clients may "
+				   "get a wrong one: "
+				   "check that list and DNS and restart, or set data.address and "
+				   "resp.cluster_advertise");
+	if (!is_auto || !is_found)
+		return;
 	if (!options_use_interface(options) || !options->port_device[0] ||
 	    strcmp(options->port_device, chosen.interface) == 0)
 		*address = chosen;
-	return 0;
 }
 
 uint32_t options_resolve_on(struct options *options, const struct machine *machine, FILE *errors)
@@ -409,7 +458,7 @@ uint32_t options_resolve_on(struct options *options, const struct machine *machi
 	uint32_t missing = resolve_name(options, machine->host_name, errors);
 
 	missing += resolve_device(options, errors);
-	missing += follow_join(options, machine, errors);
+	follow_join(options, machine);
 	missing += resolve_address(options, machine, errors);
 	if (!node_address_is_none(&options->data_address.host) &&
 	    !node_address_is_ipv4(&options->data_address.host))
@@ -423,7 +472,7 @@ uint32_t options_resolve(struct options *options, FILE *errors)
 	struct machine machine = { .host_name = host_name,
 				   .ipv6_source = ask_for_ipv6_source,
 				   .is_transient = is_transient,
-				   .look_up = node_address_look_up,
+				   .look_up = look_up_in_time,
 				   .source_for = ask_for_source };
 	struct ifaddrs *interfaces = NULL;
 	uint32_t missing;

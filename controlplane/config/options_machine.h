@@ -18,8 +18,8 @@ struct machine {
 	struct node_address (*ipv6_source)(const char *interface);
 	/* Whether that IPv6 address of this host is deprecated or temporary. NULL: none is. */
 	bool (*is_transient)(const struct node_address *address);
-	/* Finds the addresses of a name, as node_address_look_up() does. */
-	int (*look_up)(const char *name, struct node_address *addresses, size_t room);
+	/* Finds up to OPTION_ENDPOINT_COUNT_MAX addresses. Returns how many, or at most 0 if it fails. */
+	int (*look_up)(const char *name, struct node_address *addresses, uint32_t ms_max);
 	/* Returns the address from which this host sends to 'peer', or none without a route. */
 	struct node_address (*source_for)(const struct node_address *peer);
 };

@@ -210,8 +210,18 @@ void users_file_add_guests(struct users *users, const char *text, size_t size)
 		(void)add_line(users, (struct word){ line, sizeof(line) - 1 });
 }
 
+/* A prefix may have any bytes, so such a line is valid, but probably gives other keys than were meant. */
+static void warn_of_pasted(const struct secret_file *file, const char *path, const struct log *log)
+{
+	for (struct secret_line line = { 0 }; secret_line_next(&line, file->text, file->size);) {
+		if (text_file_is_pasted(line.text, line.size))
+			log_warning(log, "config", TEXT_FILE_PASTED, "at=\"%.200s:%u\"", path,
+				    line.number);
+	}
+}
+
 int users_file_read(struct users *users, const char *path, bool admits_guests, uint32_t ms_max,
-		    char *error, size_t error_size)
+		    const struct log *log, char *error, size_t error_size)
 {
 	struct secret_file file;
 	int result = secret_file_read(&file, path, ms_max);
@@ -228,6 +238,8 @@ int users_file_read(struct users *users, const char *path, bool admits_guests, u
 		snprintf(error, error_size, "users.file: %.200s: %s", path, problem);
 	else if (admits_guests)
 		users_file_add_guests(users, file.text, file.size);
+	if (result == 0 && !problem)
+		warn_of_pasted(&file, path, log);
 	secret_file_forget(&file);
 	return problem ? -EINVAL : result;
 }

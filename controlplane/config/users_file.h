@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_CONFIG_USERS_FILE_H
 #define CONTROLPLANE_CONFIG_USERS_FILE_H
 
+#include "controlplane/util/log.h"
 #include "controlplane/util/secret_file.h"
 #include "dataplane/access/access_users.h"
 
@@ -33,6 +34,6 @@ void users_file_add_guests(struct users *users, const char *text, size_t size);
 
 /* Does the same for the file at 'path', which may take 'ms_max'. 0, or -errno after writing what is wrong into 'error'. */
 int users_file_read(struct users *users, const char *path, bool admits_guests, uint32_t ms_max,
-		    char *error, size_t error_size);
+		    const struct log *log, char *error, size_t error_size);
 
 #endif

@@ -185,6 +185,9 @@ test_only_the_trusted_network_gets_in() {
 	expect_equal "its script" "$(in_net admin redis-cli -h fd00::b eval 'return redis.call("get", KEYS[1])' 1 k)" v
 	expect_equal "ports for a stranger" "$(served_ports spare fd00::b; served_ports spare 10.0.0.2)" ''
 	expect_equal "the admin's read" "$(as_admin get k)" v
+	expect_equal "an admin command of a trusted client" \
+		"$(in_net admin curl -sk --noproxy '*' -o /dev/null -w '%{http_code}' -X POST https://10.0.0.2:7781/v1/cluster/leave)" 401
+	"$AT" spare "true; . $WORK/admin/godwitctl.env; godwitctl nodes" >"$WORK/output"
 	! "$AT" spare "true; . $WORK/admin/godwitctl.env; godwitctl --timeout 2s get k" 2>"$WORK/output" || fail "a login admits a stranger"
 }
 
@@ -208,6 +211,32 @@ test_init_refuses_what_gives_no_cluster_and_replaces_nothing() {
 	before=$(cat "$WORK"/new/*)
 	expect_equal "exit code of a second run" "$(code_of "$GODWITCTL" init "$WORK/new" --cache a b c)" 1
 	expect_equal "files" "$(cat "$WORK"/new/*)" "$before"
+}
+
+# The file of release 0.5.0 had neither workers nor an order.
+test_scripts_can_still_add_their_options_to_the_file_of_init() {
+	net_create a
+	"$GODWITCTL" init "$WORK/new" --cache localhost 127.0.0.{2,3} >"$WORK/output"
+	sed -i 's/^data:/&\n  workers: 2/; s/address: auto/address: lo/; /cluster_tls_listen/d' "$WORK/new/godwitd.yaml"
+	printf '  listen: 11211\ntcp:\n  order: connection\n' >>"$WORK/new/godwitd.yaml"
+	expect_match "a pasted prefix" "$("$GODWITCTL" user add "$WORK/new/users" web write $'a:\xc2\xa0b:' 2>&1)" 'no-break space'
+	sed -i "s,/etc/godwit,$WORK/new,; s/memory: 1G/memory: 128M/" "$WORK/new/godwitd.yaml"
+	NODE_DEFAULTS=()
+	node_start a --config "$WORK/new/godwitd.yaml" --set node.name=a
+	expect_match "options" "$(options_of "$WORK/new")" 'workers: 2.*memory: 128M.*:11211.*order: connection'
+	expect_match "log" "$(cat "$(node_log a)")" 'no-break space.*users:4'
+}
+
+test_a_silent_name_server_does_not_hold_up_a_node() {
+	net_create a
+	in_net a sh -c 'ip link add eth0 up type veth peer other; ip link set other up; ip address add 10.0.0.1/24 dev eth0
+		ip neighbour add 10.0.0.53 lladdr 02:00:00:00:00:53 dev eth0; ip route add default dev eth0'
+	printf 'nameserver 10.0.0.53\noptions timeout:30\n' >"$WORK/resolv.conf"
+	"$GODWITCTL" init "$WORK/new" --cache {a,b,c}.example >"$WORK/output"
+	sed -i "s,/etc/godwit,$WORK/new," "$WORK/new/godwitd.yaml"
+	in_net a unshare -m sh -c "mount --bind $WORK/resolv.conf /etc/resolv.conf &&
+		timeout -s KILL 25 $GODWITD --check-config --config $WORK/new/godwitd.yaml" >"$WORK/output" 2>&1 || fail "$(cat "$WORK/output")"
+	expect_match "warning" "$(cat "$WORK/output")" 'check that list and DNS.*10.0.0.1/24'
 }
 
 test_adding_a_host_keeps_other_names_and_options() {

@@ -67,7 +67,7 @@ static void write_node(const struct first_config *config, FILE *out)
 		"  address: auto\n"
 		"  address_from_join: on\n"
 		"  # Each worker uses up to one CPU, and one UDP port from 7700 on.\n"
-		"  workers: %u\n",
+		"  workers: %u # overridable\n",
 		config->options.data_workers);
 	if (has_trust(config))
 		fprintf(out,
@@ -148,7 +148,7 @@ static void write_access(const struct first_config *config, FILE *out)
 	if (config->is_cache)
 		fputs("  # Pipelined commands keep their order only for each key, which is "
 		      "faster.\n"
-		      "  order: key\n",
+		      "  order: key # overridable\n",
 		      out);
 }
 

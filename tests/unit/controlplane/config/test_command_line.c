@@ -485,10 +485,10 @@ static struct node_address no_source(const char *interface)
 }
 
 /* The name at-IP stands for that address, and no other name is known. */
-static int look_up(const char *name, struct node_address *addresses, size_t room)
+static int look_up(const char *name, struct node_address *addresses, uint32_t ms_max)
 {
 	*addresses = NODE_ADDRESS_NONE;
-	return room > 0 && strncmp(name, "at-", 3) == 0 &&
+	return ms_max > 0 && strncmp(name, "at-", 3) == 0 &&
 			       node_address_parse_host(addresses, name + 3, name + strlen(name))
 		       ? 1
 		       : -1;
@@ -607,9 +607,11 @@ static void a_node_takes_its_own_entry_of_the_list(void)
 	FOLLOW(&f, "at-10.0.7.1:1", "data.address=net1", "resp.cluster_advertise=outer");
 	PRINTS(&f, "address: 192.168.1.5/24", "cluster_advertise: outer");
 	FOLLOW(&f, "10.0.7.1:1,at-192.168.1.5:1");
-	says(&f, "several entries");
+	PRINTS(&f, "address: 10.0.7.0/32", "cluster_advertise: auto");
 	FOLLOW(&f, "unknown:1,[fd00:9::1]:1");
-	says(&f, "neither has nor reaches");
+	PRINTS(&f, "address: 10.0.7.0/32");
+	FOLLOW(&f, "pod-0:1,unknown:1");
+	PRINTS(&f, "address: 10.0.7.0/32", "cluster_advertise: pod-0");
 }
 
 static void an_address_of_the_host_needs_no_prefix(void)

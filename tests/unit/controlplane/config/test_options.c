@@ -406,6 +406,8 @@ static void shapes_that_do_not_fit_are_refused(void)
 		"f:2: data.workers: expected a number, 1..64, not a section\n");
 	refused("data:\n  workers: 1\n  workers: 2\n",
 		"f:3: data.workers: given twice, first in line 2\n");
+	refused("data:\n  workers: 2\n  workers: 1 # overridable\n  workers: 3\n",
+		"f:4: data.workers: given twice, first in line 2\n");
 	refused("? [a]\n: 1\n", "f:1: expected a name before the colon\n");
 	refused("log: {level: info}\n---\nlog: {level: info}\n",
 		"f:3: expected the end of the file, not a second document\n");
