@@ -283,6 +283,7 @@ static void make_options(struct dataplane_front_options *made, const struct opti
 		.lets_trusted_script = options->resp_scripts != OPTION_PERMISSION_OFF,
 		.lets_others_script = options->resp_scripts == OPTION_PERMISSION_ON,
 		.marks_exec_errors = options->resp_marks_exec_errors,
+		.marks_missing_types = options->resp_marks_missing_types,
 		.allows_several_keys = options->resp_several_keys == OPTION_PERMISSION_AUTO
 					       ? options->storage_mode == OPTION_MODE_CACHE
 					       : options->resp_several_keys == OPTION_PERMISSION_ON,

@@ -22,12 +22,13 @@ static bool may_use_keys(const struct user *user, const struct resp_command *com
 
 static bool may_evaluate(const struct user *user, const struct resp_command *command)
 {
+	const enum user_right right =
+		command->rule->options & RESP_ONLY_READS ? USER_READ : USER_WRITE;
 	int64_t key_count;
 
 	if (command->count > 3 && resp_word_number(command->words[2], &key_count) && key_count > 0)
-		return user_may_use_key(user, USER_WRITE, command->words[3].at,
-					command->words[3].size);
-	return user->right >= USER_WRITE;
+		return user_may_use_key(user, right, command->words[3].at, command->words[3].size);
+	return user->right >= right;
 }
 
 static bool is_allowed(const struct user *user, const struct resp_command *command,

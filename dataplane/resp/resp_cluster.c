@@ -110,6 +110,54 @@ static void say_nodes(struct page *page)
 	close_text(page);
 }
 
+static void say_shard(struct page *page, uint16_t node, int64_t range_count)
+{
+	const struct front_session *front = &page->session->front;
+	const struct client_endpoint endpoint = resp_redirect_endpoint(front, node);
+	const struct resp_reply nodes[] = {
+		/* clang-format off */
+		resp_text("nodes"), resp_number(RESP_ARRAY, 1), resp_number(RESP_MAP, 7),
+		resp_text("id"),
+		resp_line(front->host, RESP_STRING, ID_FORMAT, page->route->contacts[node].id),
+		resp_text(front->is_tls ? "tls-port" : "port"), resp_integer(endpoint.port),
+		resp_text("ip"), resp_text(endpoint.host),
+		resp_text("endpoint"), resp_text(endpoint.host),
+		resp_text("role"), resp_text("master"),
+		resp_text("replication-offset"), resp_integer(0),
+		resp_text("health"), resp_text("online"),
+		/* clang-format on */
+	};
+
+	add(page, resp_number(RESP_MAP, 2));
+	add(page, resp_text("slots"));
+	add(page, resp_number(RESP_ARRAY, 2 * range_count));
+	for (const struct range *at = page->ranges; at < page->ranges + page->range_count; at++) {
+		if (at->node == node)
+			resp_page_print(&page->out, ":%u\r\n:%u\r\n", at->first, at->last);
+	}
+	for (size_t i = 0; i < RTE_DIM(nodes); i++)
+		add(page, nodes[i]);
+}
+
+/* Writes the reply of CLUSTER SHARDS, which has the same nodes and ranges as that of SLOTS. */
+static void say_shards(struct page *page)
+{
+	struct resp_buffer head = { 0 };
+	int64_t count = 0;
+
+	for (uint16_t node = 0; node < page->route->node_count; node++) {
+		int64_t range_count = 0;
+
+		for (uint32_t i = 0; i < page->range_count; i++)
+			range_count += page->ranges[i].node == node;
+		if (range_count > 0)
+			say_shard(page, node, range_count);
+		count += range_count > 0;
+	}
+	resp_reply_encode(page->out.host, &head, resp_number(RESP_ARRAY, count), false);
+	resp_buffer_prepend(page->out.host, &page->out.buffer, &head);
+}
+
 /* Writes the reply of CLUSTER INFO. The state is always ok, because clients refuse to use any hash
  * slot of a cluster that has failed.
  */
@@ -146,6 +194,8 @@ static struct resp_reply answer_cluster(struct page *page, const struct resp_com
 	find_ranges(page);
 	if (is_subcommand(command, "slots", 2))
 		say_slots(page);
+	else if (is_subcommand(command, "shards", 2))
+		say_shards(page);
 	else if (is_subcommand(command, "nodes", 2))
 		say_nodes(page);
 	else if (is_subcommand(command, "info", 2))
@@ -156,7 +206,7 @@ static struct resp_reply answer_cluster(struct page *page, const struct resp_com
 	else
 		return resp_error(
 			"ERR unknown subcommand or wrong number of arguments: CLUSTER has "
-			"SLOTS, NODES, INFO, MYID and KEYSLOT");
+			"SLOTS, SHARDS, NODES, INFO, MYID and KEYSLOT");
 	return resp_reply_of_buffer(page->session->front.host, &page->out.buffer);
 }
 
@@ -181,6 +231,25 @@ static void say_rule(struct page *page, const struct resp_rule *rule)
 		resp_page_print(&page->out, "*0\r\n*0\r\n*0\r\n*0\r\n");
 }
 
+/* Answers COMMAND GETKEYS, by which redis-py finds the key of EVALSHA_RO. */
+static struct resp_reply answer_keys(struct page *page, const struct resp_command *command)
+{
+	const struct resp_command named = { .rule = resp_rule_find(command->words[2]),
+					    .words = command->words + 2,
+					    .count = command->count - 2 };
+	struct resp_key_words keys;
+
+	if (!named.rule || !resp_rule_takes(named.rule, named.count))
+		return resp_error("ERR Invalid arguments specified for command");
+	keys = resp_command_key_words(&named);
+	if (keys.first == 0)
+		return resp_error("ERR The command has no key arguments");
+	add(page, resp_number(RESP_ARRAY, (keys.last - keys.first) / keys.step + 1));
+	for (int32_t i = keys.first; i <= keys.last; i += keys.step)
+		add(page, resp_string_or_null(named.words[i]));
+	return resp_reply_of_buffer(page->out.host, &page->out.buffer);
+}
+
 static struct resp_reply answer_command(struct page *page, const struct resp_command *command)
 {
 	uint32_t count;
@@ -188,11 +257,13 @@ static struct resp_reply answer_command(struct page *page, const struct resp_com
 
 	if (is_subcommand(command, "count", 2))
 		return resp_integer(count);
+	if (command->count > 2 && resp_word_is(command->words[1], "getkeys"))
+		return answer_keys(page, command);
 	if (command->count > 1 &&
 	    (!resp_word_is(command->words[1], "info") || command->count > 1000))
 		return resp_error(
 			"ERR unknown subcommand or wrong number of arguments: COMMAND has "
-			"COUNT and INFO");
+			"COUNT, INFO and GETKEYS");
 	if (command->count > 2)
 		count = command->count - 2;
 	resp_page_print(&page->out, "*%u\r\n", count);

@@ -10,6 +10,7 @@
 
 #include "dataplane/front/front_dialect.h"
 #include "dataplane/resp/resp_float.h"
+#include "dataplane/resp/resp_node.h"
 #include "dataplane/resp/resp_rule_table.h"
 #include "dataplane/wire/wire_ttl.h"
 
@@ -81,37 +82,50 @@ void resp_count_error(struct front_session *session, const struct resp_reply *er
 static const char *const missing_names[] = {
 	/* clang-format off */
 	"acl", "bgrewriteaof", "bgsave", "bitcount", "bitfield", "bitfield_ro", "bitop", "bitpos",
-	"blmove", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax", "bzpopmin",
-	"cluster", "command", "config", "copy", "debug", "dump", "eval_ro", "evalsha_ro",
-	"failover", "fcall", "fcall_ro", "function", "geoadd", "geodist", "geohash", "geopos",
-	"georadius", "georadiusbymember", "geosearch", "geosearchstore", "getbit", "hexpire",
-	"hgetdel", "hgetex", "hpersist", "hpexpire", "hrandfield", "hscan", "hsetex", "httl",
-	"lastsave", "latency", "lcs", "lindex", "linsert", "llen", "lmove", "lmpop", "lpop", "lpos",
-	"lpush", "lpushx", "lrange", "lrem", "lset", "ltrim", "memory", "migrate", "module",
-	"monitor", "move", "object", "pfadd", "pfcount", "pfmerge", "psubscribe", "psync",
+	"cluster", "command", "config", "copy", "debug", "failover", "fcall", "fcall_ro",
+	"function", "geodist", "geohash", "geopos", "georadius", "georadiusbymember", "geosearch",
+	"getbit", "hexpire", "hgetdel", "hgetex", "hpersist", "hpexpire", "hrandfield", "hsetex",
+	"httl", "lastsave", "latency", "lcs", "lindex", "llen", "lpos", "lrange", "memory",
+	"migrate", "module", "monitor", "move", "object", "pfcount", "psubscribe", "psync",
 	"publish", "pubsub", "punsubscribe", "randomkey", "readwrite", "renamenx", "replconf",
-	"replicaof", "reset", "restore", "role", "rpop", "rpoplpush", "rpush", "rpushx", "sadd",
-	"save", "scard", "sdiff", "sdiffstore", "sentinel", "setbit", "setrange", "shutdown",
-	"sinter", "sintercard", "sinterstore", "sismember", "slaveof", "slowlog", "smembers",
-	"smismember", "smove", "sort", "sort_ro", "spop", "spublish", "srandmember", "srem",
-	"sscan", "ssubscribe", "subscribe", "substr", "sunion", "sunionstore", "sunsubscribe",
-	"swapdb", "sync", "touch", "unsubscribe", "wait", "waitaof", "xack", "xadd", "xautoclaim",
-	"xclaim", "xdel", "xgroup", "xinfo", "xlen", "xpending", "xrange", "xread", "xreadgroup",
-	"xrevrange", "xtrim", "zadd", "zcard", "zcount", "zdiff", "zdiffstore", "zincrby", "zinter",
-	"zintercard", "zinterstore", "zlexcount", "zmpop", "zmscore", "zpopmax", "zpopmin",
-	"zrandmember", "zrange", "zrangebylex", "zrangebyscore", "zrangestore", "zrank", "zrem",
-	"zremrangebylex", "zremrangebyrank", "zremrangebyscore", "zrevrange", "zrevrangebylex",
-	"zrevrangebyscore", "zrevrank", "zscan", "zscore", "zunion", "zunionstore",
+	"replicaof", "reset", "save", "scard", "sdiff", "sentinel", "setbit", "setrange",
+	"shutdown", "sinter", "sintercard", "sismember", "slaveof", "slowlog", "smembers",
+	"smismember", "sort", "sort_ro", "spublish", "srandmember", "sscan", "ssubscribe",
+	"subscribe", "substr", "sunion", "sunsubscribe", "swapdb", "sync", "touch", "unsubscribe",
+	"waitaof", "xinfo", "xlen", "xpending", "xrange", "xread", "xrevrange", "zcard", "zcount",
+	"zdiff", "zinter", "zintercard", "zlexcount", "zmscore", "zrandmember", "zrange",
+	"zrangebylex", "zrangebyscore", "zrank", "zrevrange", "zrevrangebylex", "zrevrangebyscore",
+	"zrevrank", "zscan", "zscore", "zunion",
 	/* clang-format on */
 };
 
-static const char *find_missing(struct resp_word name)
+/* These further missing commands write a type that Godwit lacks. No client probes with them. */
+static const char *const missing_type_writes[] = {
+	/* clang-format off */
+	"blmove", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax", "bzpopmin",
+	"geoadd", "geosearchstore", "linsert", "lmove", "lmpop", "lpop", "lpush", "lpushx", "lrem",
+	"lset", "ltrim", "pfadd", "pfmerge", "rpop", "rpoplpush", "rpush", "rpushx", "sadd",
+	"sdiffstore", "sinterstore", "smove", "spop", "srem", "sunionstore", "xack", "xadd",
+	"xautoclaim", "xclaim", "xdel", "xgroup", "xreadgroup", "xtrim", "zadd", "zdiffstore",
+	"zincrby", "zinterstore", "zmpop", "zpopmax", "zpopmin", "zrangestore", "zrem",
+	"zremrangebylex", "zremrangebyrank", "zremrangebyscore", "zunionstore",
+	/* clang-format on */
+};
+
+static const char *find_name(struct resp_word name, const char *const *names, size_t count)
 {
-	for (size_t i = 0; i < RTE_DIM(missing_names); i++) {
-		if (resp_word_is(name, missing_names[i]))
-			return missing_names[i];
+	for (size_t i = 0; i < count; i++) {
+		if (resp_word_is(name, names[i]))
+			return names[i];
 	}
 	return NULL;
+}
+
+static const char *find_missing(struct resp_word name)
+{
+	const char *found = find_name(name, missing_names, RTE_DIM(missing_names));
+
+	return found ? found : find_name(name, missing_type_writes, RTE_DIM(missing_type_writes));
 }
 
 const struct resp_rule *resp_rule_of_missing_write(struct resp_word name)
@@ -184,7 +198,6 @@ const struct resp_rule *resp_rule_find(struct resp_word name)
 static const char *advice_for(struct resp_word name)
 {
 	static const char *const rows[][2] = {
-		{ "hscan", "use HGETALL, because Godwit's hashes are small" },
 		{ "hrandfield", "use HKEYS, because Godwit's hashes are small" },
 		{ "setrange", "use APPEND, or GET and SET in a script" },
 		{ "renamenx", "use RENAME, or SET with NX" },
@@ -200,10 +213,14 @@ static const char *advice_for(struct resp_word name)
 static __rte_noinline struct resp_reply unknown_command(struct front_host *host,
 							struct resp_word name)
 {
-	struct resp_reply error = resp_line(
-		host, RESP_ERROR,
-		"ERR unknown command '%.*s': %s; resp.md in its manual lists the commands",
-		(int)RTE_MIN(name.size, 64u), name.at, advice_for(name));
+	const struct resp_node *node = host->node->states[DIALECT_RESP];
+	const bool is_marked = node->settings.marks_missing_types &&
+			       find_name(name, missing_type_writes, RTE_DIM(missing_type_writes));
+	struct resp_reply error =
+		resp_line(host, RESP_ERROR,
+			  "%s unknown command '%.*s': %s; resp.md in its manual lists the commands",
+			  is_marked ? "NOTYPE" : "ERR", (int)RTE_MIN(name.size, 64u), name.at,
+			  advice_for(name));
 
 	if (find_missing(name))
 		error.refusal = FRONT_REFUSAL_MISSING;
@@ -336,11 +353,15 @@ static struct resp_reply read_hash(struct front_host *host, const struct resp_co
 				   struct resp_action *action)
 {
 	long double delta = 0;
+	uint64_t cursor;
 
 	action->words = command->words;
 	action->word_count = command->count;
 	if (action->verb == RESP_HSET && command->count % 2 != 0)
 		return resp_wrong_arity(host, command);
+	if (action->verb == RESP_HSCAN &&
+	    !decimal_read_unsigned(command->words[2].at, command->words[2].size, &cursor))
+		return resp_error("ERR invalid cursor");
 	if (action->verb == RESP_HINCR && !resp_word_number(command->words[3], &action->number))
 		return resp_error(RESP_NO_INTEGER);
 	if (action->verb == RESP_HINCR_FLOAT && !resp_float_read(command->words[3], &delta))

@@ -7,12 +7,15 @@
 #include "dataplane/resp/resp_hash.h"
 
 #include "dataplane/resp/resp_float.h"
+#include "dataplane/resp/resp_key.h"
 #include "dataplane/wire/wire_hash.h"
 
 #define FIELDS_MAX WIRE_HASH_FIELDS_MAX
 static_assert(FIELDS_MAX == 1000, "the errors name the limit");
 #define BUCKET_COUNT 2048u
 static_assert(BUCKET_COUNT > FIELDS_MAX, "each search ends at a free slot");
+/* HSCAN matches all names in one turn. This limits their bytes times those of the pattern. */
+#define MATCH_STEPS_MAX (1u << 23)
 
 struct fields {
 	uint32_t count;
@@ -152,14 +155,15 @@ static struct resp_reply send_words(const struct resp_action *action,
 	const struct resp_reply head = action->verb == RESP_HGETALL
 					       ? resp_number(RESP_MAP, count / 2)
 					       : resp_number(RESP_ARRAY, count);
+	const char *cursor = action->verb == RESP_HSCAN ? "*2\r\n$1\r\n0\r\n" : "";
 	struct resp_buffer buffer = { 0 };
 	uint8_t *at;
 
-	buffer.bytes = resp_working_copy_allocate(working,
-						  RESP_HEAD_SIZE_MAX + encoded_size(words, count));
+	buffer.bytes = resp_working_copy_allocate(working, strlen(cursor) + RESP_HEAD_SIZE_MAX +
+								   encoded_size(words, count));
 	if (!buffer.bytes)
 		return resp_no_memory();
-	at = resp_reply_put(buffer.bytes, head, is_resp3);
+	at = resp_reply_put(mempcpy(buffer.bytes, cursor, strlen(cursor)), head, is_resp3);
 	buffer.size = (uint32_t)(encode(at, words, count, is_resp3) - buffer.bytes);
 	return resp_reply_of_buffer(working->host, &buffer);
 }
@@ -184,13 +188,56 @@ static struct resp_reply send_some(const struct resp_action *action,
 	return send_words(action, working, words, count);
 }
 
+/* HSCAN key cursor [MATCH pattern] [COUNT count] [NOVALUES]
+ * One reply has all matching fields, as Redis' has for a small hash. It overwrites 'fields'.
+ */
+static struct resp_reply send_matching(const struct resp_action *action,
+				       struct resp_working_copy *working, struct fields *fields)
+{
+	const struct resp_word *end = action->words + action->word_count, *pattern = NULL;
+	bool has_values = true;
+	uint64_t steps = 0;
+	uint32_t count = 0;
+	int64_t hint;
+
+	for (const struct resp_word *word = action->words + 3; word < end; word++) {
+		if (resp_word_is(*word, "novalues")) {
+			has_values = false;
+		} else if (resp_word_is(*word, "match") && word + 1 < end) {
+			pattern = ++word;
+		} else if (resp_word_is(*word, "count") && word + 1 < end) {
+			if (!resp_word_number(*++word, &hint))
+				return resp_error(RESP_NO_INTEGER);
+			if (hint < 1)
+				return resp_error(RESP_SYNTAX);
+		} else {
+			return resp_error(RESP_SYNTAX);
+		}
+	}
+	for (uint32_t i = 0; i < fields->count; i++) {
+		const struct resp_word *pair = pair_at(fields, i);
+
+		steps += pattern ? (uint64_t)pattern->size * (pair->size + 1) : 0;
+		if (steps > MATCH_STEPS_MAX)
+			return resp_refusal(
+				FRONT_REFUSAL_MISSING,
+				"ERR the pattern is too long for this hash: leave out MATCH");
+		if (pattern && !resp_key_matches(pair[0], *pattern))
+			continue;
+		fields->words[count++] = pair[0];
+		if (has_values)
+			fields->words[count++] = pair[1];
+	}
+	return send_words(action, working, fields->words, count);
+}
+
 /* ---- writes ---- */
 
 static struct resp_reply too_many_fields(void)
 {
-	return resp_refusal(FRONT_REFUSAL_MISSING,
-			    "ERR a hash may have at most 1000 fields, and a cache evicts one that "
-			    "outgrows them: spread them over several keys");
+	return resp_refusal(
+		FRONT_REFUSAL_MISSING,
+		"ERR a hash may have at most 1000 fields: spread them over several keys");
 }
 
 /* Replaces or adds a field. Returns false if the hash would have too many fields. */
@@ -306,6 +353,8 @@ struct resp_reply resp_hash_apply(const struct resp_action *action,
 		return resp_integer(fields.count);
 	case RESP_HGETALL:
 		return send_words(action, working, fields.words, 2 * fields.count);
+	case RESP_HSCAN:
+		return send_matching(action, working, &fields);
 	case RESP_HSET:
 		return set_fields(action, working, &fields);
 	case RESP_HDEL:

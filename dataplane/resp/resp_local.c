@@ -75,11 +75,6 @@ static struct resp_reply set_name(struct resp_session *session, struct resp_word
 	return resp_status("OK");
 }
 
-static struct resp_reply text_of(const char *text)
-{
-	return resp_string(text, strlen(text));
-}
-
 static struct resp_reply join(const struct resp_session *session, const struct resp_reply *replies,
 			      size_t count)
 {
@@ -100,13 +95,13 @@ static struct resp_reply greet(const struct resp_session *session)
 	const struct resp_reply replies[] = {
 		/* clang-format off */
 		resp_number(RESP_MAP, 7),
-		text_of("server"), text_of("redis"),
-		text_of("version"), text_of(REDIS_VERSION),
-		text_of("proto"), resp_integer(session->is_resp3 ? 3 : 2),
-		text_of("id"), resp_integer((int64_t)session->id),
-		text_of("mode"), text_of(mode_of(&session->front)),
-		text_of("role"), text_of("master"),
-		text_of("modules"), resp_number(RESP_ARRAY, 0),
+		resp_text("server"), resp_text("redis"),
+		resp_text("version"), resp_text(REDIS_VERSION),
+		resp_text("proto"), resp_integer(session->is_resp3 ? 3 : 2),
+		resp_text("id"), resp_integer((int64_t)session->id),
+		resp_text("mode"), resp_text(mode_of(&session->front)),
+		resp_text("role"), resp_text("master"),
+		resp_text("modules"), resp_number(RESP_ARRAY, 0),
 		/* clang-format on */
 	};
 
@@ -155,7 +150,7 @@ static struct resp_reply answer_client(struct resp_session *session,
 	if (resp_word_is(what, "setinfo") && command->count == 4)
 		return resp_status("OK");
 	if (resp_word_is(what, "getname") && command->count == 2)
-		return session->name[0] ? text_of(session->name) : resp_null();
+		return session->name[0] ? resp_text(session->name) : resp_null();
 	if (resp_word_is(what, "id") && command->count == 2)
 		return resp_integer((int64_t)session->id);
 	return resp_error("ERR unknown subcommand or wrong number of arguments: CLIENT has "
@@ -184,6 +179,15 @@ static struct resp_reply answer_time(const struct resp_session *session)
 		resp_line(host, RESP_STRING, "%" PRIu64, front_unix_ms(host) / 1000),
 		resp_line(host, RESP_STRING, "%" PRIu64, front_unix_ms(host) % 1000 * 1000),
 	};
+
+	return join(session, replies, RTE_DIM(replies));
+}
+
+/* A node lists no replicas, because clients would try to read from them. */
+static struct resp_reply answer_role(const struct resp_session *session)
+{
+	const struct resp_reply replies[] = { resp_number(RESP_ARRAY, 3), resp_text("master"),
+					      resp_integer(0), resp_number(RESP_ARRAY, 0) };
 
 	return join(session, replies, RTE_DIM(replies));
 }
@@ -290,6 +294,8 @@ static struct resp_reply answer(struct resp_session *session, const struct resp_
 		return answer_time(session);
 	case RESP_INFO:
 		return answer_info(&session->front, command);
+	case RESP_ROLE:
+		return answer_role(session);
 	case RESP_CLIENT:
 		return answer_client(session, command);
 	case RESP_SCRIPT:

@@ -53,6 +53,8 @@ struct resp_settings {
 	bool allows_several_keys;
 	/* Errors of EXEC get a prefix that php-redis 5 needs: see resp_exec_error(). */
 	bool marks_exec_errors;
+	/* A write of a missing type gets NOTYPE, at which php-redis throws, in place of ERR. */
+	bool marks_missing_types;
 };
 
 /* The SHA-1 of a script's source, in lower-case hexadecimal digits. */

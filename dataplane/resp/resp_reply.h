@@ -78,6 +78,11 @@ static inline struct resp_reply resp_string(const void *bytes, size_t size)
 	return (struct resp_reply){ .kind = RESP_STRING, .size = (uint32_t)size, .bytes = bytes };
 }
 
+static inline struct resp_reply resp_text(const char *text)
+{
+	return resp_string(text, strlen(text));
+}
+
 static inline struct resp_reply resp_string_or_null(struct resp_word word)
 {
 	return word.at ? resp_string(word.at, word.size) : resp_null();

@@ -70,12 +70,11 @@ static int wrap(lua_State *lua, const char *field)
 }
 
 /* Pushes the reply of a command for hashes, which is an array of strings and nulls in version 2 of
- * the protocol.
+ * the protocol. Its last element may be such an array too.
  */
-static void push_array(lua_State *lua, const struct resp_reply *reply)
+static void push_array(lua_State *lua, const uint8_t *array, const uint8_t *end)
 {
-	const uint8_t *end = reply->bytes + reply->size + 2;
-	const uint8_t *at = (const uint8_t *)rawmemchr(reply->bytes, '\n') + 1;
+	const uint8_t *at = (const uint8_t *)rawmemchr(array, '\n') + 1;
 
 	lua_newtable(lua);
 	for (int i = 1; at < end; i++) {
@@ -84,6 +83,9 @@ static void push_array(lua_State *lua, const struct resp_reply *reply)
 
 		if (bytes) {
 			lua_pushlstring(lua, (const char *)bytes, size);
+		} else if (*at == '*') {
+			push_array(lua, at, end);
+			at = end;
 		} else {
 			lua_pushboolean(lua, false);
 			at += strlen("$-1\r\n");
@@ -97,7 +99,7 @@ static void push_reply(lua_State *lua, const struct resp_reply *reply)
 	if (reply->kind == RESP_INTEGER)
 		lua_pushinteger(lua, reply->number);
 	else if (reply->kind == RESP_ENCODED)
-		push_array(lua, reply);
+		push_array(lua, reply->bytes, reply->bytes + reply->size + 2);
 	else if (reply->kind == RESP_NULL)
 		lua_pushboolean(lua, false);
 	else
@@ -135,12 +137,13 @@ static enum front_write write_of_missing(const struct run *run, const struct res
 
 static struct resp_reply apply(lua_State *lua, struct run *run, struct resp_command *command)
 {
+	const bool may_write = !(run->task->action.options & RESP_ONLY_READS);
 	struct resp_reply error = resp_command_identify(run->host, command);
 	struct resp_action action;
 	struct resp_word key;
 
 	run->is_declined = resp_reply_is_limit(&error);
-	if (run->is_declined)
+	if (run->is_declined && may_write)
 		resp_working_copy_refuse(run->working, write_of_missing(run, command),
 					 error.refusal);
 	if (error.kind != RESP_NOTHING)
@@ -148,6 +151,8 @@ static struct resp_reply apply(lua_State *lua, struct run *run, struct resp_comm
 	if (command->rule->verb >= RESP_EVAL || command->rule->verb == RESP_WATCH)
 		return resp_refusal(FRONT_REFUSAL_MISSING,
 				    "ERR a script may call only TIME and commands for its key");
+	if (command->rule->verb > RESP_WATCH && !may_write)
+		return resp_error("ERR Write commands are not allowed from read-only scripts.");
 	error = resp_command_read(run->host, command, 0, &key, &action);
 	if (error.kind != RESP_NOTHING)
 		return error;

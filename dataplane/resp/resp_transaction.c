@@ -162,14 +162,24 @@ static bool counts_as_script(uint8_t verb)
 	return verb == RESP_EVAL || verb == RESP_SCRIPT || verb == RESP_INFO;
 }
 
-struct resp_reply resp_transaction_check_limits(struct resp_session *session,
-						const struct resp_rule *rule)
+/* StackExchange.Redis selects its database again after each script of a transaction. */
+static bool selects_same(const struct resp_session *session, const struct resp_command *command)
 {
+	int64_t database;
+
+	return command->rule->verb == RESP_SELECT &&
+	       resp_word_number(command->words[1], &database) && database == session->database;
+}
+
+struct resp_reply resp_transaction_check_limits(struct resp_session *session,
+						const struct resp_command *command)
+{
+	const struct resp_rule *rule = command->rule;
 	const struct resp_transaction *transaction = &session->transaction;
 	struct resp_reply error = resp_nothing();
 
 	static_assert(RESP_QUEUED_SCRIPTS_MAX < UINT8_MAX, "the count has one byte");
-	if (rule->verb >= RESP_HELLO)
+	if (rule->verb >= RESP_HELLO && !selects_same(session, command))
 		error = resp_line(session->front.host, RESP_ERROR,
 				  "ERR Godwit cannot run '%s' in a transaction: "
 				  "send it before MULTI or after EXEC",

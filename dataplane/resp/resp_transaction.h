@@ -33,11 +33,11 @@ struct resp_reply resp_transaction_control(struct resp_session *session, uint8_t
  */
 bool resp_transaction_watch(struct resp_session *session, const struct resp_command *command);
 
-/* Returns RESP_NOTHING if a command with 'rule' may be queued. Returns an error if the transaction
+/* Returns RESP_NOTHING if the command may be queued. Returns an error if the transaction
  * is full, or the command cannot run in one.
  */
 struct resp_reply resp_transaction_check_limits(struct resp_session *session,
-						const struct resp_rule *rule);
+						const struct resp_command *command);
 
 /* Appends a command of 'size' bytes. QUEUED is sent only after resp_transaction_check_last(), which
  * may have to wait to compile a script.

@@ -18,7 +18,8 @@ static bool may_remove(const struct front_host *host, const struct resp_action *
 	if (action->verb == RESP_EXPIRE || action->verb == RESP_GETEX)
 		return (action->options & RESP_HAS_TIME) &&
 		       action->number < (int64_t)from_ms + SHORT_TTL_MS;
-	return action->verb == RESP_DEL || action->verb == RESP_HDEL || action->verb == RESP_EVAL;
+	return action->verb == RESP_DEL || action->verb == RESP_HDEL ||
+	       (action->verb == RESP_EVAL && !(action->options & RESP_ONLY_READS));
 }
 
 /* Returns the last task on the key of 'first' that may remove it. Returns NULL if there is none, or

@@ -28,6 +28,7 @@ enum resp_verb {
 	RESP_HLEN,
 	RESP_HKEYS,
 	RESP_HVALS,
+	RESP_HSCAN,
 	RESP_HGETALL,
 	/* This step of RENAME reserves a key and reads its version, which is 0 if the key is
 	 * absent.
@@ -66,11 +67,12 @@ enum resp_verb {
 	RESP_ECHO,
 	RESP_TIME,
 	RESP_INFO,
+	RESP_ROLE,
 	RESP_CLIENT,
 	RESP_SCRIPT,
 	RESP_READONLY,
 	RESP_UNWATCH,
-	/* RESP_HELLO and all later verbs cannot be queued in a transaction. */
+	/* RESP_HELLO and all later verbs cannot be queued in a transaction, except for a SELECT of the present database. */
 	RESP_HELLO,
 	RESP_AUTH,
 	RESP_SELECT,
@@ -122,6 +124,8 @@ enum resp_option {
 	RESP_SKIPS_HASH = 0x2000,
 	/* An array in the reply is encoded for version 3 of the protocol. */
 	RESP_IN_RESP3 = 0x4000,
+	/* The script may call no command that writes. */
+	RESP_ONLY_READS = 0x8000,
 };
 
 /* This holds the item that RENAME copies. */

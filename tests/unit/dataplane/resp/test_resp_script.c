@@ -107,8 +107,8 @@ static void a_missing_command_names_its_substitute(void)
 {
 	struct story *story = begin(1, 1);
 
-	check(story, "HSCAN h 0\nSETRANGE k 0 a\nRENAMENX a b\n",
-	      "-ERR unknown command 'HSCAN': use HGETALL~: use APPEND~: use RENAME~");
+	check(story, "HRANDFIELD h\nSETRANGE k 0 a\nRENAMENX a b\n",
+	      "-ERR unknown command 'HRANDFIELD': use HKEYS~: use APPEND~: use RENAME~");
 	end(story);
 }
 
