@@ -9,6 +9,7 @@
 #include "dataplane/front/front_dialect.h"
 #include "dataplane/resp/resp_float.h"
 #include "dataplane/resp/resp_hash.h"
+#include "dataplane/resp/resp_payload.h"
 #include "dataplane/wire/wire_date.h"
 
 static_assert((int64_t)WIRE_TTL_NEVER == RESP_TTL_NONE, "an answer's number is a ttl as it is");
@@ -137,7 +138,7 @@ static struct resp_reply dump_of(struct resp_working_copy *working)
 	return reply;
 }
 
-static struct resp_reply apply_restore(const struct resp_action *action,
+static struct resp_reply apply_copy_in(const struct resp_action *action,
 				       struct resp_working_copy *working)
 {
 	const struct resp_dump *dump = action->dump;
@@ -150,6 +151,19 @@ static struct resp_reply apply_restore(const struct resp_action *action,
 	else
 		resp_working_copy_set_ttl(working, RESP_TTL_NONE);
 	return resp_integer(0);
+}
+
+static struct resp_reply apply_restore(const struct resp_action *action,
+				       struct resp_working_copy *working)
+{
+	struct resp_reply reply;
+
+	if (working->value.at && (action->options & RESP_NX))
+		return resp_error("BUSYKEY Target key name already exists.");
+	reply = resp_payload_restore(working, action->value);
+	if (reply.kind != RESP_ERROR)
+		set_time(action, working);
+	return reply;
 }
 
 /* Sets or removes the expiry of an existing key, if the conditions NX, XX, GT and LT allow it.
@@ -223,12 +237,16 @@ static struct resp_reply apply_to_whole(const struct resp_action *action,
 		return range_of(working, action->number, action->last);
 	case RESP_APPEND:
 		return extend(working, working->value.size, action->value);
-	case RESP_HOLD:
-		return resp_integer((int64_t)working->version);
 	case RESP_DUMP:
-		return dump_of(working);
+		return is_there ? resp_payload_dump(working) : resp_null();
 	case RESP_RESTORE:
 		return apply_restore(action, working);
+	case RESP_HOLD:
+		return resp_integer((int64_t)working->version);
+	case RESP_COPY_OUT:
+		return dump_of(working);
+	case RESP_COPY_IN:
+		return apply_copy_in(action, working);
 	case RESP_TAKE:
 		resp_working_copy_set_ttl(working, 0);
 		return resp_integer(0);
@@ -273,7 +291,8 @@ static bool needs_string(const struct resp_action *action)
 static bool needs_all_bytes(const struct resp_action *action)
 {
 	const uint64_t verbs = RESP_VERB(RESP_GET) | RESP_VERBS(RESP_INCR, RESP_APPEND) |
-			       RESP_VERB(RESP_GETEX) | RESP_VERB(RESP_DUMP) | RESP_HASH_VERBS;
+			       RESP_VERB(RESP_GETEX) | RESP_VERB(RESP_DUMP) |
+			       RESP_VERB(RESP_COPY_OUT) | RESP_HASH_VERBS;
 
 	return (RESP_VERB(action->verb) & verbs) || (action->options & RESP_RETURNS_OLD);
 }

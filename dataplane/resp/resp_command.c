@@ -130,7 +130,6 @@ static const char *find_missing(struct resp_word name)
 
 const struct resp_rule *resp_rule_of_missing_write(struct resp_word name)
 {
-	/* RESTORE has RESP_NX, because it overwrites a key only if it says REPLACE. */
 	static const struct resp_rule writes[] = {
 		{ .name = "sdiffstore", .verb = RESP_SET },
 		{ .name = "sinterstore", .verb = RESP_SET },
@@ -139,7 +138,6 @@ const struct resp_rule *resp_rule_of_missing_write(struct resp_word name)
 		{ .name = "zinterstore", .verb = RESP_SET },
 		{ .name = "zunionstore", .verb = RESP_SET },
 		{ .name = "zrangestore", .verb = RESP_SET },
-		{ .name = "restore", .verb = RESP_SET, .options = RESP_NX },
 		{ .name = "bitop", .verb = RESP_SET },
 	};
 
@@ -369,6 +367,44 @@ static struct resp_reply read_hash(struct front_host *host, const struct resp_co
 	return isinf(delta) ? resp_error("ERR value is NaN or Infinity") : resp_nothing();
 }
 
+/* RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds | FREQ frequency]
+ * The last two are hints for Redis' eviction, and are only checked.
+ */
+static struct resp_reply read_restore(struct front_host *host, const struct resp_command *command,
+				      struct resp_action *action)
+{
+	const struct resp_word *end = command->words + command->count;
+	int64_t idle_s = -1, frequency = -1;
+	uint16_t time_options = MS;
+
+	for (const struct resp_word *word = command->words + 4; word < end; word++) {
+		if (resp_word_is(*word, "replace")) {
+			action->options &= (uint16_t)~RESP_NX;
+		} else if (resp_word_is(*word, "absttl")) {
+			time_options |= RESP_IS_ABSOLUTE;
+		} else if (resp_word_is(*word, "idletime") && word + 1 < end && frequency < 0) {
+			if (!resp_word_number(*++word, &idle_s))
+				return resp_error(RESP_NO_INTEGER);
+			if (idle_s < 0)
+				return resp_error("ERR Invalid IDLETIME value, must be >= 0");
+		} else if (resp_word_is(*word, "freq") && word + 1 < end && idle_s < 0) {
+			if (!resp_word_number(*++word, &frequency))
+				return resp_error(RESP_NO_INTEGER);
+			if (frequency < 0 || frequency > UINT8_MAX)
+				return resp_error(
+					"ERR Invalid FREQ value, must be >= 0 and <= 255");
+		} else {
+			return resp_error(RESP_SYNTAX);
+		}
+	}
+	action->value = command->words[3];
+	if (resp_word_number(command->words[2], &action->number) && action->number <= 0)
+		return action->number == 0 ? resp_nothing()
+					   : resp_error("ERR Invalid TTL value, must be >= 0");
+	action->options |= time_options;
+	return read_time(host, command, command->words[2], action);
+}
+
 /* Returns the error for an MSETNX with several keys. Locks rely on MSETNX storing all keys or none,
  * so no option lets it go key by key.
  */
@@ -395,6 +431,8 @@ read_other(struct front_host *host, const struct resp_command *command, struct r
 		return read_expire(host, command, action);
 	case RESP_INCR:
 		return read_incr(command, action);
+	case RESP_RESTORE:
+		return read_restore(host, command, action);
 	case RESP_GETRANGE:
 		if (!resp_word_number(words[2], &action->number) ||
 		    !resp_word_number(words[3], &action->last))

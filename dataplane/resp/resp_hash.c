@@ -99,6 +99,16 @@ static bool unpack(struct fields *fields, struct resp_word packed)
 	return !packed.at || fields->count > 0;
 }
 
+bool resp_hash_is_valid(struct resp_word packed)
+{
+	struct fields fields;
+	bool is_valid = unpack(&fields, packed);
+
+	for (uint32_t i = 0; is_valid && i < fields.count; i++)
+		is_valid = find_value(&fields, *pair_at(&fields, i)) == pair_at(&fields, i) + 1;
+	return is_valid;
+}
+
 /* ---- words as strings of the protocol, for the value and for replies ---- */
 
 static size_t encoded_size(const struct resp_word *words, uint32_t count)

@@ -16,4 +16,7 @@
 struct resp_reply resp_hash_apply(const struct resp_action *action,
 				  struct resp_working_copy *working);
 
+/* Returns whether the bytes are a hash in its stored format, with no name twice. */
+bool resp_hash_is_valid(struct resp_word packed);
+
 #endif

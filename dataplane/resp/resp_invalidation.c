@@ -80,7 +80,8 @@ static void read_name(struct resp_session *session, struct resp_word name)
 	const struct resp_rule *rule = resp_rule_find(name);
 	struct resp_invalidation *invalidation = session->invalidation;
 
-	if (rule && resp_write_of(rule->verb, rule->options) == FRONT_WRITE_DEPENDS)
+	/* The options are judged when the command is whole, because its words can change them. */
+	if (rule && resp_write_of(rule->verb, 0) == FRONT_WRITE_DEPENDS)
 		return;
 	/* A command with a wrong number of words deletes no key, because Redis would refuse it too.
 	 */
@@ -147,7 +148,7 @@ static void read_argument(struct resp_session *session, struct resp_word word, u
 	} else if (invalidation->awaits_time || (index > 2 && strcmp(rule->name, "set") == 0)) {
 		if (!word.at || !read_set_option(invalidation, word))
 			invalidation->options |= RESP_NX;
-	} else if (index > 2 && (rule->options & RESP_NX) && resp_word_is(word, "replace")) {
+	} else if (index > 3 && rule->verb == RESP_RESTORE && resp_word_is(word, "replace")) {
 		/* The option REPLACE makes RESTORE overwrite its key. */
 		invalidation->options = 0;
 	}

@@ -18,6 +18,8 @@ static enum subject subject_of(const struct resp_rule *rule)
 	case RESP_EXISTS:
 	case RESP_TYPE:
 	case RESP_RENAME:
+	case RESP_DUMP:
+	case RESP_RESTORE:
 	case RESP_TTL:
 	case RESP_EXPIRETIME:
 	case RESP_EXPIRE:

@@ -51,8 +51,8 @@ static struct resp_reply begin_phase(struct resp_batch *batch, enum phase phase,
 	} tasks[] = {
 		[PHASE_RESERVE_OLD] = { RESP_HOLD, OLD_KEY },
 		[PHASE_RESERVE_NEW] = { RESP_HOLD, NEW_KEY },
-		[PHASE_READ] = { RESP_DUMP, OLD_KEY },
-		[PHASE_COPY] = { RESP_RESTORE, NEW_KEY },
+		[PHASE_READ] = { RESP_COPY_OUT, OLD_KEY },
+		[PHASE_COPY] = { RESP_COPY_IN, NEW_KEY },
 		[PHASE_DELETE] = { RESP_TAKE, OLD_KEY },
 		[PHASE_UNDO] = { RESP_TAKE, NEW_KEY },
 	};

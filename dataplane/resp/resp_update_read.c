@@ -54,7 +54,7 @@ static bool begin_for_rename(struct resp_update *update)
 	const struct resp_action *action = &update->first->tasks->action;
 
 	update->round.count = 1;
-	update->round.needs_ttl = action->verb == RESP_DUMP;
+	update->round.needs_ttl = action->verb == RESP_COPY_OUT;
 	update->round.working.version = (uint64_t)action->number;
 	return go_to(update, resp_action_is_read(action) ? UPDATE_READ : UPDATE_RUN);
 }

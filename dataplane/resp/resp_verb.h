@@ -30,13 +30,14 @@ enum resp_verb {
 	RESP_HVALS,
 	RESP_HSCAN,
 	RESP_HGETALL,
+	RESP_DUMP,
 	/* This step of RENAME reserves a key and reads its version, which is 0 if the key is
 	 * absent.
 	 */
 	RESP_HOLD,
 	/* This step of RENAME reads the item. The reply is a struct resp_dump as a string, or null.
 	 */
-	RESP_DUMP,
+	RESP_COPY_OUT,
 	RESP_WATCH,
 	/* The verbs from here to RESP_EVAL may write a key. */
 	RESP_SET,
@@ -48,11 +49,12 @@ enum resp_verb {
 	RESP_HDEL,
 	RESP_HINCR,
 	RESP_HINCR_FLOAT,
-	/* RENAME stores the new key by RESP_RESTORE and deletes a key by RESP_TAKE, if the key's
+	RESP_RESTORE,
+	/* RENAME stores the new key by RESP_COPY_IN and deletes a key by RESP_TAKE, if the key's
 	 * version is the action's 'number'. The reply is the version of the write, or null if the
 	 * key has changed.
 	 */
-	RESP_RESTORE,
+	RESP_COPY_IN,
 	RESP_TAKE,
 	/* This verb deletes the key of a refused write, and replies with the error for the enum
 	 * wire_status in the action's 'number'.
@@ -101,7 +103,9 @@ enum resp_verb {
 /* These verbs process the whole value even for a short reply, so their time is rationed like that
  * of scripts.
  */
-#define RESP_COSTLY_VERBS (RESP_HASH_VERBS | RESP_VERBS(RESP_INCR_FLOAT, RESP_APPEND))
+#define RESP_COSTLY_VERBS                                                                          \
+	(RESP_HASH_VERBS | RESP_VERBS(RESP_INCR_FLOAT, RESP_APPEND) | RESP_VERB(RESP_DUMP) |       \
+	 RESP_VERB(RESP_RESTORE))
 static_assert(RESP_QUIT < 64, "a set has a bit for each verb");
 
 enum resp_option {
@@ -150,7 +154,7 @@ struct resp_action {
 	 */
 	int64_t number;
 	union {
-		/* SET, APPEND and INCRBYFLOAT have this argument. */
+		/* SET, APPEND, INCRBYFLOAT and RESTORE have this argument. */
 		struct resp_word value;
 		/* EVAL keeps its whole command. */
 		const struct resp_command *command;
@@ -170,7 +174,8 @@ struct resp_action {
  */
 static inline enum front_write resp_write_of(uint8_t verb, uint16_t options)
 {
-	const uint64_t verbs = RESP_VERB(RESP_SET) | RESP_VERB(RESP_DEL) | RESP_VERB(RESP_RESTORE);
+	const uint64_t verbs = RESP_VERB(RESP_SET) | RESP_VERB(RESP_DEL) | RESP_VERB(RESP_RESTORE) |
+			       RESP_VERB(RESP_COPY_IN);
 
 	return (RESP_VERB(verb) & verbs) && !(options & RESP_NX) ? FRONT_WRITE_REPLACES
 								 : FRONT_WRITE_DEPENDS;
