@@ -572,8 +572,6 @@ struct front_session {
 	 * queue, FRONT_OVERTIME.
 	 */
 	bool has_overrun;
-	/* The last command lists or counts keys, and changes nothing. */
-	bool is_listing;
 	/* This score grows with each costly command, such as a script, that ends quickly, and
 	 * shrinks with each slow one. It helps to choose the session's queue for CPU time.
 	 */
@@ -604,6 +602,8 @@ struct front_session {
 	uint64_t users_serial;
 	const struct user *user;
 	struct user_proof proof;
+	/* The last command lists keys, or counts keys or replicas, and changes nothing. */
+	bool is_listing;
 	/* Each costly command, such as a script, moves this time ahead by a multiple of its
 	 * duration. If it is far ahead of the clock, the session queues with the heavy users.
 	 */

@@ -288,6 +288,9 @@ void proxy_set_aside(struct proxy *proxy, struct proxy_request *const *requests,
 /* Returns the bytes of the operations and replies that were moved from datagrams to the heap. */
 uint64_t proxy_aside_size(const struct proxy *proxy);
 
+/* Shortens the request's deadlines to 'end_ms' at most. With 0 it is given up at the next check. */
+void proxy_request_limit(struct proxy_request *request, uint64_t end_ms);
+
 /* Releases the request's datagram. Its key, value and reply are invalid afterwards. */
 void proxy_request_end(struct proxy *proxy, struct proxy_request *request);
 

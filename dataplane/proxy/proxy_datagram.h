@@ -245,7 +245,4 @@ void proxy_transmit(struct proxy *proxy, struct proxy_datagram *datagram);
 
 uint64_t proxy_now_ms(const struct proxy *proxy);
 
-/* Shortens the request's deadlines to 'end_ms' at most. With 0 it is given up at the next check. */
-void proxy_request_limit(struct proxy_request *request, uint64_t end_ms);
-
 #endif

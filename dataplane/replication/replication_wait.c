@@ -444,6 +444,30 @@ bool replication_wait_may_answer(struct core *core, const struct core *owner, ui
 	return is_published(core, core->replication, partition, item);
 }
 
+uint32_t replication_wait_count(struct core *core, uint32_t partition, uint64_t turn,
+				uint32_t *lagging_count)
+{
+	const struct replication *replication = core->replication;
+	const struct copy_outs *outs = &replication->out[partition];
+	uint32_t count = 0;
+
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		struct replication_stream *stream;
+
+		if (!out->is_needed)
+			continue;
+		stream = replication->stream_slots[out->stream_slot].stream;
+		if (turn == replication->turn)
+			replication_stream_ask(stream, turn);
+		if (replication_stream_done(stream) >= turn && !out->feed.is_broken &&
+		    replication_send_is_leased(core, out))
+			count++;
+		else
+			++*lagging_count;
+	}
+	return count;
+}
+
 /* ---- holding ---- */
 
 static bool waits_for(const struct replication *replication, const struct held_reply *held,

@@ -68,4 +68,11 @@ void replication_wait_expire(struct core *core);
 bool replication_wait_may_answer(struct core *core, const struct core *owner, uint32_t partition,
 				 const struct item *item);
 
+/* Returns how many backups of the partition have acknowledged all up to the worker's 'turn', and adds
+ * the others to '*lagging_count'. For the present turn it asks them for a new acknowledgement, so
+ * that one which has just died does not count.
+ */
+uint32_t replication_wait_count(struct core *core, uint32_t partition, uint64_t turn,
+				uint32_t *lagging_count);
+
 #endif

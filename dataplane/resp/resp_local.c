@@ -14,6 +14,7 @@
 #include "dataplane/resp/resp_cluster.h"
 #include "dataplane/resp/resp_redirect.h"
 #include "dataplane/resp/resp_script.h"
+#include "dataplane/resp/resp_wait.h"
 
 /* HELLO and INFO report this version of Redis, by which clients choose their commands. */
 #define REDIS_VERSION "7.2.4"
@@ -296,6 +297,8 @@ static struct resp_reply answer(struct resp_session *session, const struct resp_
 		return answer_info(&session->front, command);
 	case RESP_ROLE:
 		return answer_role(session);
+	case RESP_WAIT:
+		return resp_wait_at_once(command);
 	case RESP_CLIENT:
 		return answer_client(session, command);
 	case RESP_SCRIPT:

@@ -39,9 +39,8 @@ struct resp_reply resp_payload_dump(struct resp_working_copy *working)
  */
 static bool looks_like_redis(struct resp_word payload)
 {
-	const uint8_t *end = payload.at + payload.size;
-
-	return payload.size > 10 && payload.at[0] < 32 && end[-10] != 0 && end[-9] == 0;
+	return payload.size > 10 && payload.at[0] < 32 && payload.at[payload.size - 10] != 0 &&
+	       payload.at[payload.size - 9] == 0;
 }
 
 struct resp_reply resp_payload_restore(struct resp_working_copy *working, struct resp_word payload)

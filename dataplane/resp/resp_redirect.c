@@ -100,12 +100,14 @@ static bool is_bound_to_node(const struct resp_session *session, uint32_t hash_s
  */
 static bool goes_in_circles(struct resp_circle *circle, uint32_t hash_slot, uint64_t now_ms)
 {
-	if (circle->last_ms - circle->began_ms >= CIRCLE_MS)
+	if (circle->lasted_ms >= CIRCLE_MS)
 		return true;
 	if (now_ms - circle->last_ms > CIRCLE_PAUSE_MS)
 		circle->slot_bits = 0;
 	if (hash_slot != circle->hash_slot || circle->slot_bits == 0)
-		circle->began_ms = now_ms;
+		circle->lasted_ms = 0;
+	else
+		circle->lasted_ms += (uint32_t)(now_ms - circle->last_ms);
 	circle->hash_slot = hash_slot;
 	circle->slot_bits |= UINT64_C(1) << hash_slot % 64;
 	circle->last_ms = now_ms;

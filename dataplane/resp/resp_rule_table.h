@@ -67,6 +67,7 @@ static const struct resp_rule rules[] = {
 	{ "watch", -2, RESP_WATCH, RESP_FOLD_NONE, 0 },
 	{ "unwatch", 1, RESP_UNWATCH, RESP_FOLD_NONE, 0 },
 	{ "discard", 1, RESP_DISCARD, RESP_FOLD_NONE, 0 },
+	{ "wait", 3, RESP_WAIT, RESP_FOLD_NONE, 0 },
 	{ "dump", 2, RESP_DUMP, RESP_FOLD_NONE, 0 },
 	{ "restore", -4, RESP_RESTORE, RESP_FOLD_NONE, RESP_NX },
 	{ "hscan", -3, RESP_HSCAN, RESP_FOLD_NONE, 0 },

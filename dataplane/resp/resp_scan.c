@@ -10,6 +10,7 @@
 #include <inttypes.h>
 
 #include "dataplane/resp/resp_redirect.h"
+#include "dataplane/resp/resp_wait.h"
 
 #define VISITS_MAX 8u
 #define PAGE_KEYS_MAX 64u
@@ -214,8 +215,10 @@ struct resp_reply resp_scan_create(struct resp_session *session, const struct re
 	}
 	scan->pattern.at = memcpy(scan->pattern_bytes, scan->pattern.at, scan->pattern.size);
 	resp_key_select(&scan->selection, session->database, scan->pattern, scan->prefix);
-	if (scan->verb >= RESP_FLUSHDB)
+	if (scan->verb >= RESP_FLUSHDB) {
 		front_note_flush(scan->front, command->rule->name);
+		resp_wait_note_write(session, WIRE_FILTER_ALL);
+	}
 	front_session_set_listing(&session->front, scan->verb < RESP_FLUSHDB);
 	session->scan = scan;
 	return error;

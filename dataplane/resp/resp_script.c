@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "dataplane/resp/resp_lua_number.h"
+#include "dataplane/resp/resp_wait.h"
 #include "dataplane/wire/wire_hash.h"
 
 #define CALL_WORDS_MAX 1024
@@ -148,6 +149,8 @@ static struct resp_reply apply(lua_State *lua, struct run *run, struct resp_comm
 					 error.refusal);
 	if (error.kind != RESP_NOTHING)
 		return resp_count_unidentified(run->front, command, error);
+	if (command->rule->verb == RESP_WAIT)
+		return resp_wait_at_once(command);
 	if (command->rule->verb >= RESP_EVAL || command->rule->verb == RESP_WATCH)
 		return resp_refusal(FRONT_REFUSAL_MISSING,
 				    "ERR a script may call only TIME and commands for its key");

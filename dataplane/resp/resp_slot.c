@@ -14,6 +14,7 @@
 #include "dataplane/resp/resp_task.h"
 #include "dataplane/resp/resp_unlock.h"
 #include "dataplane/resp/resp_update.h"
+#include "dataplane/resp/resp_wait.h"
 
 /* ---- adding ---- */
 
@@ -39,12 +40,19 @@ bool resp_slot_say(struct resp_session *session, struct resp_reply reply)
 	return true;
 }
 
+static inline void note_write(struct resp_session *session, const struct resp_slot *slot)
+{
+	resp_wait_note_write(session, wire_filter_of(slot->front.hash &
+						     (session->front.host->partition_count - 1)));
+}
+
 enum front_asked resp_slot_ask(struct resp_session *session, struct resp_word key,
 			       const struct resp_action *action, uint32_t permits)
 {
 	uint8_t room[WIRE_KEY_SIZE_MAX], numbers[16];
 	const struct resp_word stored = resp_key_stored(session->database, key, room);
 	struct wire_request_op op = { .key = stored.at, .key_size = (uint16_t)stored.size };
+	enum front_asked asked;
 	struct resp_slot *slot;
 
 	if (!resp_action_shortcut(action, &op, numbers) ||
@@ -56,7 +64,10 @@ enum front_asked resp_slot_ask(struct resp_session *session, struct resp_word ke
 	slot->own.action.number = action->number;
 	slot->own.next = NULL;
 	slot->tasks = &slot->own;
-	return front_slot_ask(&session->front, &op, permits);
+	asked = front_slot_ask(&session->front, &op, permits);
+	if (action->verb > RESP_WATCH && asked == FRONT_ASKED)
+		note_write(session, slot);
+	return asked;
 }
 
 bool resp_slot_add_next(struct resp_session *session)
@@ -105,6 +116,8 @@ bool resp_slot_add_next(struct resp_session *session)
 		if (batch->is_renaming)
 			front_slot_hold(&session->front, &slot->front);
 		front_slot_queue(&session->front, stored.at, stored.size);
+		if (!resp_tasks_only_read(slot))
+			note_write(session, slot);
 	}
 	return true;
 }
@@ -197,7 +210,7 @@ uint8_t resp_slot_answered(void *context, struct proxy_request *request)
 	return 0;
 }
 
-/* Advances the fetch, update or scan of the session's first reply slot. Returns whether the slot is
+/* Advances the fetch, update, scan or wait of the session's first reply slot. Returns whether the slot is
  * done.
  */
 static __rte_noinline bool go_on(struct resp_session *session, struct resp_slot *slot,
@@ -212,6 +225,13 @@ static __rte_noinline bool go_on(struct resp_session *session, struct resp_slot 
 		key.at = proxy_request_key(request, &key.size);
 		resp_update_join(slot, key);
 		proxy_request_end(session->front.host->proxy, request);
+	} else if (slot->kind == RESP_SLOT_WAIT) {
+		slot->own.reply = resp_wait_run(slot->wait);
+		if (slot->own.reply.kind == RESP_NOTHING)
+			return false;
+		resp_wait_destroy(slot->wait);
+		slot->kind = RESP_SLOT_SINGLE;
+		slot->is_done = true;
 	} else if (slot->kind == RESP_SLOT_SCAN) {
 		slot->own.reply = resp_scan_run(session->scan);
 		if (slot->own.reply.kind == RESP_NOTHING)
@@ -355,7 +375,8 @@ enum front_awaits resp_slots_send(struct front_session *front, struct front_outp
 		resp_fetch_ahead(front);
 	if (slot && unlikely(slot->kind == RESP_SLOT_SCAN) && resp_scan_is_starved(session->scan))
 		return FRONT_AWAITS_OTHERS;
-	return FRONT_AWAITS_EVENT;
+	return slot && unlikely(slot->kind == RESP_SLOT_WAIT) ? FRONT_AWAITS_OTHERS
+							      : FRONT_AWAITS_EVENT;
 }
 
 enum front_awaits resp_slots_settle(struct front_session *front, struct front_output *output)
@@ -386,6 +407,8 @@ uint64_t resp_slots_size(const struct front_session *front)
 		size += slot->own.reply.is_owned ? slot->own.reply.size : 0;
 		if (slot->kind == RESP_SLOT_BATCH)
 			size += resp_batch_size(slot->batch);
+		if (slot->kind == RESP_SLOT_WAIT)
+			size += front_block_size(slot->wait);
 		if (next->is_large)
 			size += resp_fetch_size(slot);
 	}
@@ -421,6 +444,10 @@ void resp_slots_leave(struct front_session *front)
 
 void resp_slots_forget(struct front_session *front)
 {
+	const struct resp_slot *last = (const struct resp_slot *)front->last;
+
+	if (last && last->kind == RESP_SLOT_WAIT)
+		resp_wait_destroy(last->wait);
 	front_slots_abandon(front);
 	while (front->first)
 		remove_first(front);

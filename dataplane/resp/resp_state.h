@@ -181,6 +181,8 @@ enum resp_slot_kind {
 	RESP_SLOT_BATCH,
 	/* The slot runs the session's scan, and then becomes RESP_SLOT_SINGLE. */
 	RESP_SLOT_SCAN,
+	/* The slot runs a WAIT, and then becomes RESP_SLOT_SINGLE. */
+	RESP_SLOT_WAIT,
 	/* The slot deletes a key of a declined command, and sends nothing. */
 	RESP_SLOT_INVALIDATION,
 	/* The slot reads or stores a shared script, and sends nothing. */
@@ -202,10 +204,14 @@ struct resp_slot {
 	 * This is valid only with 'front.is_large'.
 	 */
 	bool is_local;
-	/* The slot owns this transfer of a large value, which may be NULL. This is valid only with
+	union {
+		/* The slot owns this transfer of a large value, which may be NULL. This is valid only with
 	 * 'front.is_large'.
 	 */
-	struct resp_fetch *fetch;
+		struct resp_fetch *fetch;
+		/* A slot of the kind RESP_SLOT_WAIT owns this. */
+		struct resp_wait *wait;
+	};
 	struct resp_task *tasks;
 	/* The tasks belong to this batch, which may be NULL. */
 	struct resp_batch *batch;
@@ -338,14 +344,22 @@ struct resp_session {
 	 * follow them.
 	 */
 	struct resp_circle {
-		uint64_t began_ms;
 		uint64_t last_ms;
+		uint32_t lasted_ms;
 		uint32_t hash_slot;
 		/* Bit n is set if a hash slot that is n modulo 64 has got MOVED. A pause of
 		 * CIRCLE_PAUSE_MS between redirections clears the bits.
 		 */
 		uint64_t slot_bits;
 	} circle;
+	/* WAIT covers these writes. The partitions are filters, as in wire_replicas.h. */
+	struct resp_writes {
+		uint32_t all;
+		/* No WAIT has found the writes to these partitions at all their replicas. */
+		uint32_t unconfirmed;
+		/* The first of those began at this time. With 0, the next write clears them. */
+		uint64_t since_ms;
+	} writes;
 };
 
 static inline struct resp_host *resp_host_of(const struct front_host *host)

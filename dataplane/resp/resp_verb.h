@@ -70,6 +70,8 @@ enum resp_verb {
 	RESP_TIME,
 	RESP_INFO,
 	RESP_ROLE,
+	/* Outside a transaction or script, WAIT asks the owners. */
+	RESP_WAIT,
 	RESP_CLIENT,
 	RESP_SCRIPT,
 	RESP_READONLY,

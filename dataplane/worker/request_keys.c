@@ -5,7 +5,8 @@
 #include <assert.h>
 #include <sys/param.h>
 
-#include "dataplane/wire/wire_keys.h"
+#include "dataplane/replication/replication_wait.h"
+#include "dataplane/wire/wire_replicas.h"
 #include "dataplane/worker/worker_key_walk.h"
 
 #define SLOTS_MAX 1024u
@@ -51,6 +52,30 @@ static void fill(struct key_walk *walk, const struct wire_keys *wanted, struct w
 	}
 }
 
+/* Answers the question of wire_replicas.h. The reply tells of no item, so it is not held. */
+static void count_replicas(const struct execution *e, uint32_t filter, uint64_t turn)
+{
+	struct core *core = e->core;
+	struct wire_keys_page page = { .keys = e->op->value };
+
+	if (core->has_backups) {
+		turn = turn ? turn : core->replication->turn;
+		page.count = BACKUP_COUNT_MAX;
+		for (uint32_t p = core->index; p < core->shared->partition_count;
+		     p += core->shared->worker_count) {
+			if (!wire_filter_has(filter, p) || !route_is_own(core->route, p))
+				continue;
+			page.count = RTE_MIN(
+				page.count, replication_wait_count(core, p, turn, &page.next_slot));
+			page.epoch += wire_replicas_digest(p, core->route->epochs[p]);
+		}
+		core->replication->noted_ops |= UINT64_C(1) << e->i;
+	}
+	wire_keys_page_write(
+		request_reply_open(core, e->request, WIRE_KEYS, WIRE_OK, turn, WIRE_KEYS_HEAD_SIZE),
+		&page);
+}
+
 void request_keys(const struct execution *e)
 {
 	const struct core *core = e->core;
@@ -64,6 +89,10 @@ void request_keys(const struct execution *e)
 
 	if (room < LISTED_SIZE_MAX) {
 		reply(e, WIRE_TOO_LARGE, 0);
+		return;
+	}
+	if (wanted.left_out == WIRE_REPLICAS_LEFT_OUT && wanted.prefix_size == sizeof(uint64_t)) {
+		count_replicas(e, wanted.slot, wire_get_u64(wanted.prefix));
 		return;
 	}
 	key_walk_open(&walk, shard_partition(core->shared->cores[op->worker]->shard, op->partition),

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Implements WAIT. It asks the workers that own the partitions which the session has written, and
+ * replies with the fewest replicas that have acknowledged in any of these. In doubt it counts fewer.
+ *
+ * A write that no replica had is lost with its owner, and the routes do not say why a partition has
+ * a new owner. So WAIT replies 0 if that happens to a write that no WAIT has confirmed, and goes on
+ * doing so until the session writes again.
+ *
+ * It runs on the thread that serves the connection.
+ */
+#ifndef DATAPLANE_RESP_RESP_WAIT_H
+#define DATAPLANE_RESP_RESP_WAIT_H
+
+#include "dataplane/resp/resp_state.h"
+#include "dataplane/wire/wire_replicas.h"
+
+/* Notes that the session begins a write to the partitions of 'filter'. */
+static inline void resp_wait_note_write(struct resp_session *session, uint32_t filter)
+{
+	struct resp_writes *writes = &session->writes;
+
+	if (unlikely(writes->since_ms == 0)) {
+		writes->since_ms = front_now_ms(session->front.host);
+		writes->unconfirmed = 0;
+	}
+	writes->unconfirmed |= filter;
+	writes->all |= filter;
+}
+
+/* Returns the reply of a WAIT that cannot block, as in a transaction: 0, or an error. */
+struct resp_reply resp_wait_at_once(const struct resp_command *command);
+
+/* Adds a reply slot for the WAIT. Returns RESP_NOTHING, or an error. */
+struct resp_reply resp_wait_begin(struct resp_session *session, const struct resp_command *command);
+
+/* Returns the reply, or RESP_NOTHING if it must be polled again. All earlier commands are done. */
+struct resp_reply resp_wait_run(struct resp_wait *wait);
+
+/* Frees a wait for which no answer will come any more. */
+void resp_wait_destroy(struct resp_wait *wait);
+
+#endif
