@@ -23,6 +23,7 @@ start_jobs() {
 	fi
 	start_job ioredis node "$JOBS.js" ioredis
 	start_job node-redis node "$JOBS.js" node-redis
+	start_job glide node "$JOBS.js" glide
 	start_job redis-py python3 "$JOBS.py"
 	start_job redis-py-anew python3 "$JOBS.py" anew
 	start_job php-redis php "$JOBS.php"

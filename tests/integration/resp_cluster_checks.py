@@ -53,6 +53,10 @@ def maps():
         members = redis.Redis.from_url(f"redis://{node}").cluster("nodes")
         expect({slot: name for name, member in members.items() for first, last in member["slots"]
                 for slot in range(int(first), int(last) + 1)}, dict(enumerate(SLOTS)))
+        shards = redis.Redis.from_url(f"redis://{node}", decode_responses=True).execute_command("CLUSTER", "SHARDS")
+        expect({slot: f"{primary[7]}:{primary[3]}" for _, ends, _, (primary,) in shards for first, last in zip(ends[::2], ends[1::2])
+                for slot in range(first, last + 1)}, dict(enumerate(SLOTS)))
+        expect(link.ask("COMMAND", "GETKEYS", "EVALSHA_RO", "digest", 1, "k", "v"), b"*1\r\n$1\r\nk\r\n")
         expect([name for name, member in members.items() if "myself" in member["flags"]], [node])
         expect(link.ask("CLUSTER", "MYID").decode(), f"$40\r\n{members[node]['node_id']}\r\n")
         assert b"cluster_known_nodes:%d\r" % len(LINKS) in link.ask("CLUSTER", "INFO")

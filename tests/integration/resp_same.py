@@ -26,6 +26,7 @@ SCRIPTS = [
     "return redis.pcall('getset', KEYS[1], #ARGV[1] .. 'x')",
     "return {redis.pcall('hset', KEYS[1], 'f', ARGV[1]), redis.pcall('hmget', KEYS[1], 'f', 'no'), redis.pcall('hgetall', KEYS[1])}",
     "return {redis.pcall('append', KEYS[1], 'x' .. ARGV[1]), redis.pcall('getrange', KEYS[1], 1, -2), redis.pcall('hdel', KEYS[1], 'f')}",
+    "return redis.pcall('hscan', KEYS[1], 0)",
     "redis.log(redis.LOG_DEBUG, 'x') local t = {string.sub(ARGV[1], 2, -2)} table.insert(t, 1, ARGV[1]:len()) "
     "return {redis.replicate_commands(), not ARGV[1].err, table.concat(t, ','), redis.call('msetnx', KEYS[1], 1)}",
 ]
@@ -42,6 +43,7 @@ def hash_command_for(draw: random.Random, key: bytes) -> Command:
         ["HINCRBYFLOAT", key, field, draw.choice(FLOATS)],
         [draw.choice(["HGET", "HEXISTS", "HSTRLEN"]), key, field], [draw.choice(["HMGET", "HDEL"]), key, *fields],
         [draw.choice(["HGETALL", "HKEYS", "HVALS", "HLEN"]), key],
+        ["HSCAN", key, draw.choice([0, 0, "x"]), "MATCH", draw.choice(["*", "[fn]*", "?"]), "COUNT", 1],
     ]
     return draw.choice(commands)
 
@@ -65,8 +67,9 @@ def command_for(draw: random.Random, keys: list[bytes]) -> Command:
         ["GETRANGE", key, *draw.choices([0, 1, -1, -2, 1395, -30000, 2**63 - 1, -2**63], k=2)],
         ["GETEX", key, *draw.choice([["PERSIST"], ["NX"], ["EX", "50000"], ["PXAT", "1"], []])],
         ["EVAL", draw.choice(SCRIPTS), 1, key, value],
+        ["EVAL_RO", "return redis.pcall(ARGV[1], KEYS[1])", 1, key, draw.choice(["get", "del"])],
         draw.choice([["PING"], ["PING", "a", "b"], ["ECHO", ""], ["GET"], ["MSET", key, "b", key], ["EVAL", "", "2", "a"],
-                     ["EVALSHA", "0" * 40, "0"], ["SCRIPT", "LOAD", "return 1"]]),
+                     ["EVALSHA", "0" * 40, "0"], ["SCRIPT", "LOAD", "return 1"], ["ROLE"], ["WAIT", 0, draw.choice([-1, "x"])]]),
     ]
     return hash_command_for(draw, key) if draw.random() < 0.35 else draw.choice(commands)
 
@@ -114,6 +117,20 @@ def comparable(command: Command, reply: bytes) -> object:
     return sorted(reply.split(b"\r\n")) if command[0] in ("KEYS", "SCAN") else reply
 
 
+def restore_all(link: Link, key: bytes) -> list[object]:
+    """Returns the replies to RESTOREs of the server's own payloads, up to the largest value."""
+    replies = []
+    for store, read in (["SET", ""], "GET"), (["SET", "v" * 2**20], "GET"), (["HSET", "f", "v" * 5000, "", ""], "HGETALL"):
+        payload = link.ask_all([["DEL", key], [store[0], key, *store[1:]], ["DUMP", key]])[2].split(b"\r\n", 1)[1][:-2]
+        for ttl, *options in map(str.split, ["0", "5000000 REPLACE IDLETIME 5", "0 absttl replace", "1 ABSTTL REPLACE", "-1", "x",
+                                             "0 FREQ 256", "0 IDLETIME -1", "0 FREQ 1 IDLETIME 1", "0 FREQ",
+                                             f"{int(time.time() + 9000)}000 ABSTTL FREQ 1"]):
+            commands: list[Command] = [["RESTORE", key, ttl, payload, *options], ["RESTORE", key, 0, payload[:-1], "REPLACE"],
+                                       ["TTL", key], [read, key]]
+            replies += list(map(comparable, commands, link.ask_all(commands)))
+    return [*replies, *link.ask_all([["DEL", key], ["DUMP", key]])]
+
+
 def main(redis: str, node: str, seed: str, pipelines: str) -> None:
     draw = random.Random(seed)
     links = Link(redis), Link(node)
@@ -121,6 +138,8 @@ def main(redis: str, node: str, seed: str, pipelines: str) -> None:
     links[0].ask("CONFIG", "SET", "hash-max-listpack-value", 100000)
     maps = {server: read_slots(server) for server in (redis, node) if b"cluster_enabled:1" in links[0].ask("INFO")}
     near, far = find_keys(maps, True), find_keys(maps, False)
+    for pair in zip(*(restore_all(link, near[0]) for link in links)):
+        assert pair[0] == pair[1], f"RESTORE: {pair[0]!r:.200} from Redis, but {pair[1]!r:.200}"
     for number in range(int(pipelines)):
         commands = cluster_pipeline(draw, near, far) if maps else pipeline(draw, KEYS)
         theirs, ours = (link.ask_all([["HELLO", 2 + number % 2], *commands])[1:] for link in links)

@@ -27,6 +27,14 @@ test_a_cluster_gives_the_same_replies() {
 	compare_with_redis "${NODES[1]}" 600
 }
 
+test_wait_counts_the_replicas_that_answer() {
+	resp_cluster --set data.workers=4 --set storage.partitions=64 --set resp.several_keys=on
+	expect_equal "replies" "$(printf 'MSET a 1 b 2 c 3\nWAIT 1 0\nWAIT 2 1000\n' | cli | xargs)" "OK 1 1"
+	node_kill a/3
+	expect_equal "replicas after a death" "$(cli wait 0 1)" 0
+	expect_equal "replicas after the repair" "$(cli wait 1 0)" 1
+}
+
 test_the_tools_of_redis_work() {
 	net_create a
 	node_start a --set data.port.kind=socket --set storage.mode=cache --set "resp.listen=6379,$WORK/r.sock"

@@ -107,6 +107,9 @@ static void a_missing_command_names_its_substitute(void)
 {
 	struct story *story = begin(1, 1);
 
+	check(story, "MULTI\nSELECT 0\nEXEC\nZADD z 1 a\n", "+OK +QUEUED *1 +OK -ERR unknown~");
+	settings_of(story)->marks_missing_types = true;
+	check(story, "ZADD z 1 a\nZCARD z\n", "-NOTYPE unknown~ -ERR unknown~");
 	check(story, "HRANDFIELD h\nSETRANGE k 0 a\nRENAMENX a b\n",
 	      "-ERR unknown command 'HRANDFIELD': use HKEYS~: use APPEND~: use RENAME~");
 	end(story);

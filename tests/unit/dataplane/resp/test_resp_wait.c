@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* WAIT counts only replicas that have the writes. The owner answers writes before its replica has them. */
+#include "dataplane/replication/replication_core.h"
+#include "tests/unit/dataplane/resp/resp_story.h"
+
+#define OWNER 1u
+#define REPLICA 2u
+#define NOBODY 3u
+#define PARTITION wire_partition_of("k", 1, UNIT_CLUSTER_PARTITIONS)
+
+static uint32_t deaf_node;
+
+static enum unit_fate decide(struct unit_cluster *cluster, uint32_t from, uint32_t to,
+			     const uint8_t *frame, size_t size)
+{
+	(void)cluster, (void)from, (void)frame, (void)size;
+	return to == deaf_node ? UNIT_LOSE : UNIT_DELIVER;
+}
+
+static void run_for(struct story *story, uint32_t ms)
+{
+	for (uint32_t i = 0; i < ms; i++) {
+		unit_cluster_advance(&story->cluster, 1);
+		unit_node_turn(&story->cluster.nodes[OWNER]);
+		unit_node_turn(&story->cluster.nodes[REPLICA]);
+		turn(story);
+	}
+}
+
+static void order(struct story *story, uint32_t node, enum partition_command_kind kind)
+{
+	struct partition_command command = {
+		.kind = kind,
+		.partition = PARTITION,
+		.copy = 1,
+		.token = story->cluster.nodes[OWNER].route->peers[REPLICA].token_out,
+		.ipv4 = UNIT_NODE_IPV4 + (node == OWNER ? REPLICA : OWNER),
+	};
+
+	unit_node_submit(&story->cluster.nodes[node], &command);
+	run_for(story, 20);
+	CU_ASSERT_FATAL(partition_command_is_done(&command));
+}
+
+static void check_soon(struct story *story, const char *input, const char *expected)
+{
+	give(story, input, strlen(input));
+	run_for(story, 300);
+	CU_ASSERT_PTR_NULL(story->front.first);
+	check(story, "", expected);
+}
+
+/* The replica is added after a write, and counts only when it has caught up. */
+static struct story *begin_with_replica(void)
+{
+	struct story *story = begin(3, 1);
+
+	deaf_node = NOBODY;
+	story->cluster.decide = decide;
+	story->cluster.keeps_copies = true;
+	for (uint32_t i = OWNER; i <= REPLICA; i++)
+		replication_core_prepare(story->cluster.nodes[i].cores[0],
+					 &(struct copy_settings){ 1500, true, 65536 }, true);
+	unit_cluster_agree(&story->cluster, PARTITION, OWNER, 2);
+	check_soon(story, "SET k 1\nWAIT 1 50\nWAIT 0 0\n", "+OK :0 :0 ");
+	order(story, REPLICA, PARTITION_BEGIN_COPY);
+	check_soon(story, "DEL k\n", ":1 ");
+	order(story, OWNER, PARTITION_COPY_TO);
+	check_soon(story, "WAIT 1 50\n", ":0 ");
+	give_text(story, "WAIT 1 0\n");
+	order(story, OWNER, PARTITION_COPY_SYNCED);
+	order(story, OWNER, PARTITION_COPY_NEED);
+	check_soon(story, "", ":1 ");
+	return story;
+}
+
+static void a_replica_counts_when_it_has_acknowledged(void)
+{
+	struct story *story = begin_with_replica();
+
+	check_soon(story, "APPEND k 1\nWAIT 2 50\nGET k\n", ":1 :1 $1 1 ");
+	deaf_node = REPLICA;
+	check_soon(story, "WAIT 1 50\nSET k 2\nWAIT 1 50\n", ":0 +OK :0 ");
+	deaf_node = NOBODY;
+	check_soon(story, "WAIT 1 0\n", ":1 ");
+	check_soon(story, "MULTI\nSET k 3\nWAIT 1 0\nEXEC\n", "~*2 +OK :0 ");
+	check_soon(story, "EVAL \"return redis.call('wait',1,0)\" 0\n", ":0 ");
+	deaf_node = OWNER;
+	check_soon(story, "WAIT 1 50\nWAIT 0 0\n", ":0 :0 ");
+	end(story);
+}
+
+static void each_written_partition_counts(void)
+{
+	static const char *const writes[] = { "SET a 1", "HSET a f 1", "DEL k a", "FLUSHDB" };
+
+	for (size_t i = 0; i < RTE_DIM(writes); i++) {
+		struct story *story = begin_with_replica();
+
+		check_soon(story, "GET a\nHLEN a\nWAIT 1 50\n", "$-1 :0 :1 ");
+		check_soon(story, text("%s\nSET k 1\nWAIT 1 50\n", writes[i]), "~ +OK :0 ");
+		end(story);
+	}
+}
+
+static void a_new_owner_may_lack_a_write(void)
+{
+	struct story *story = begin_with_replica();
+
+	check_soon(story, "SET k 1\n", "+OK ");
+	unit_cluster_believe(&story->cluster, OWNER, PARTITION, OWNER, 3);
+	check_soon(story, "WAIT 1 50\n", ":0 ");
+	unit_cluster_agree(&story->cluster, PARTITION, OWNER, 3);
+	story->cluster.nodes[0].route->epoch_learned_ms[PARTITION] = story->host.core->now_ms;
+	check_soon(story, "WAIT 1 0\nWAIT 1 0\nSET k 1\nWAIT 1 0\n", ":0 :0 +OK :1 ");
+	end(story);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_replica_counts_when_it_has_acknowledged),
+		UNIT_TEST(each_written_partition_counts),
+		UNIT_TEST(a_new_owner_may_lack_a_write),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("resp_wait", tests);
+}
