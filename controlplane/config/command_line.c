@@ -54,7 +54,7 @@ void command_line_print_help(FILE *out)
 	      "      --print-config           print all options with their values and exit\n"
 	      "      --help-config            print all options with a description\n"
 	      "      --help-findings          print all findings of godwitctl cluster check\n"
-	      "      --help-redis             print the commands of Redis' port\n"
+	      "      --help-redis             print the commands of the Redis port\n"
 	      "  -V, --version                print the version\n"
 	      "  -h, --help                   print this\n"
 	      "\n"

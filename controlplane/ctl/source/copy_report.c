@@ -15,7 +15,7 @@
 /* Cluster clients send these, and so does the copy itself. */
 #define OF_CLIENTS                                                                                 \
 	" cluster|slots cluster|nodes cluster|info cluster|myid cluster|keyslot command|count "    \
-	"cluster|shards command|info readwrite asking "
+	"cluster|shards command|info command|getkeys readwrite asking "
 #define OF_OPERATORS                                                                               \
 	" acl bgrewriteaof bgsave client cluster command commandlog config debug failover hpttl "  \
 	"lastsave latency memory migrate module monitor psync replconf replicaof restore-asking "  \
