@@ -500,8 +500,9 @@ enum ctl_exit secure_files_init_cluster(struct ctl *ctl, const struct first_conf
 	if (access(join(path, config->folder, "/", "godwitd.yaml"), F_OK) == 0)
 		return command_fail(
 			ctl, CTL_NO,
-			"nothing was changed, because %s exists: choose another folder, or move "
-			"that file away. For a new certificate, run godwitctl secure init, and for "
+			"nothing was changed, because %s exists: choose another directory, or "
+			"move that file away. For a new certificate, run godwitctl secure init, "
+			"and for "
 			"a new node godwitctl host add",
 			path);
 	for (uint32_t i = 0; i < config->host_count; i++)
