@@ -118,6 +118,8 @@ test_the_admin_address_is_enough() {
 	expect_match "reason" "$(cat "$WORK/output")" 'another node answers there'
 	play_distant_node s/boot_id/other/
 	expect_equal "to a node of 0.5.0" "$(code_of ctl a -a 127.0.0.1:7790 --timeout 500ms set k wrong)" 3
+	expect_equal "with a dead admin address" "$(code_of ctl a -a 127.0.0.1:7791 --timeout 500ms get k)" 3
+	expect_match "its error" "$(cat "$WORK/output")" '127.0.0.1:7791'
 
 	socket_node 1 --set cluster.listen=none
 	expect_equal "a node at the default address is still the one that is read" "$(code_of ctl a get k)" 1

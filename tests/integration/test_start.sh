@@ -189,6 +189,7 @@ test_only_the_trusted_network_gets_in() {
 		"$(in_net admin curl -sk --noproxy '*' -o /dev/null -w '%{http_code}' -X POST https://10.0.0.2:7781/v1/cluster/leave)" 401
 	"$AT" spare "true; . $WORK/admin/godwitctl.env; godwitctl nodes" >"$WORK/output"
 	! "$AT" spare "true; . $WORK/admin/godwitctl.env; godwitctl --timeout 2s get k" 2>"$WORK/output" || fail "a login admits a stranger"
+	expect_match "its advice" "$(cat "$WORK/output")" 'data.allow'
 }
 
 # options_of FOLDER

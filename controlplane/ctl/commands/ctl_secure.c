@@ -145,7 +145,7 @@ static void print_first_steps(FILE *out)
 {
 	fputs("\nIf the cluster is running already, keep its cluster.key: copy that one over "
 	      "the\n"
-	      "file in this folder first. A node with another key cannot reach the members.\n"
+	      "file in this directory first. A node with another key cannot join.\n"
 	      "If the cluster has users, keep its files users and admin.secret too.\n\n"
 	      "Copy node.pem, node.key, users and cluster.key to /etc/godwit of each node,\n"
 	      "let the node's user read them, and set these options:\n\n"
@@ -157,7 +157,7 @@ static void print_first_steps(FILE *out)
 	      "    memcached.tls_listen: 0.0.0.0:11212\n"
 	      "    resp.tls_listen: 0.0.0.0:6380\n"
 	      "    data.clear: refuse\n\n"
-	      "For Redis' cluster clients, also set resp.cluster_tls_listen: 0.0.0.0:7380\n"
+	      "For Redis cluster clients, also set resp.cluster_tls_listen: 0.0.0.0:7380\n"
 	      "if the cluster is new or has slots. They connect to each node's address, or to\n"
 	      "its resp.cluster_tls_advertise, so the certificate must name all of these.\n\n"
 	      "Clients need ca.pem. The secret of the user admin is in admin.secret:\n\n"

@@ -62,6 +62,10 @@ static enum ctl_exit fail_to_find(struct ctl *ctl, int argc, char **argv)
 		print_group(ctl->err, argv[0]);
 		return CTL_USAGE;
 	}
+	if (argv[0][0] == '-')
+		return command_fail(ctl, CTL_USAGE,
+				    "no command or global option '%s'; godwitctl help lists them",
+				    argv[0]);
 	if (suggestion_for(hint, argc, argv))
 		return command_fail(ctl, CTL_USAGE, "no command '%s%s%s': %s", argv[0],
 				    *second ? " " : "", second, hint);

@@ -99,7 +99,9 @@ static const char *nearest_name(int argc, char **argv)
 		for (const struct command *command = *table; command->name; command++) {
 			unsigned steps;
 
-			if (!join_words(words, command->name, argc, argv))
+			/* The name of a group is no slip for a command of one word. */
+			if (!join_words(words, command->name, argc, argv) ||
+			    (!strchr(command->name, ' ') && command_is_group(argv[0])))
 				continue;
 			steps = spelling_distance(words, command->name);
 			if (steps >= best || !spelling_is_close(steps, command->name))

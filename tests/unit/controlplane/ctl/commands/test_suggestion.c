@@ -45,6 +45,7 @@ static void slips_find_the_nearest_name(void)
 	check("staus", NULL, "'status'");
 	check("partitons", NULL, "'partitions'");
 	check("cluster", "chekc", "'cluster check'");
+	check("host", "ad", "'host add'");
 	check("get-and-tuoch", NULL, "'get-and-touch'");
 }
 
