@@ -57,12 +57,13 @@ are_maps_fresh() {
 
 # survive EVENT REGEX: the result of each client must match.
 survive() {
-	local began
+	local seconds=0
 	count "$1"
 	expect_match "failed rounds" "$RESULTS" "^( [a-z-]+$2)+$"
-	began=$SECONDS
-	wait_until 5 are_maps_fresh
-	expect_at_most "seconds until nothing is forwarded" $((SECONDS - began)) $((5 * TIME_FACTOR))
+	# Only the watched seconds count, because reading the metrics can itself take seconds on a busy host.
+	until are_maps_fresh; do
+		expect_at_most "seconds with forwarded requests" $((++seconds)) $((4 * TIME_FACTOR))
+	done
 }
 
 # redis-py 4.3 asks the owner of slot 0 for the map, so the end of that node is its hardest case.
@@ -141,6 +142,15 @@ test_php_learns_at_once_that_its_transaction_has_failed() {
 	net_create a
 	lone_node --set storage.memory=32M --set resp.cluster_listen=7379
 	expect_match "results" "$(in_net a timeout 30 php "${JOBS}_refusals.php" 2>&1)" '^.true. 1 .false. 2 (exception 2 ){5}$'
+}
+
+test_redis_py_finds_the_key_of_a_read_only_script() {
+	net_create a
+	lone_node --set resp.cluster_listen=7379
+	expect_equal "result" "$(in_net a timeout 30 python3 -c 'import redis
+client = redis.RedisCluster("127.0.0.1", 7379)
+client.set("k", 7)
+print(int(client.evalsha_ro(client.script_load("return redis.call(ARGV[1], KEYS[1])"), 1, "k", "get")))' 2>&1)" 7
 }
 
 # ---- the same events in Redis ----

@@ -225,6 +225,7 @@ static void strangers_may_not_run_scripts(void)
 	check(story, "EVAL 'return 1' 0\n", ":1 ");
 	settings_of(story)->lets_trusted_script = false;
 	check(story, "EVAL 'return 1' 0\n", "-NOPERM scripts are switched off~");
+	check(story, "EVAL_RO 'return 1' 0\nEVALSHA_RO a 1 k\n", "-NOPERM ~-NOPERM ~");
 	end(story);
 }
 
