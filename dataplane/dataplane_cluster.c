@@ -90,15 +90,9 @@ static uint8_t access_of(enum partition_access access)
 
 static void publish(struct dataplane *dp, struct route_table *table)
 {
-	const struct route_table *before = dp->shared->route;
-	const uint64_t now_ms = read_cores_clock_ms(dp);
-
-	for (uint32_t p = 0; p < table->partition_count; p++) {
+	route_continue_history(table, dp->shared->route, read_cores_clock_ms(dp));
+	for (uint32_t p = 0; p < table->partition_count; p++)
 		table->access[p] = access_of((enum partition_access)dp->access[p]);
-		table->epoch_learned_ms[p] = table->epochs[p] == before->epochs[p]
-						     ? before->epoch_learned_ms[p]
-						     : now_ms;
-	}
 	table->keeps_copies = dp->keeps_copies;
 	if (dp->keeps_copies)
 		table->features |= WIRE_FEATURE_COPIES;

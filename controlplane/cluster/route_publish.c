@@ -133,12 +133,13 @@ static struct route_table *make(const struct route_view *view, struct route_node
 		fill_secrets(&table->secrets, membership_self(view->membership), view->keys);
 	memcpy(table->peers, nodes->peers, nodes->count * sizeof(*nodes->peers));
 	for (const struct route_node *at = nodes->index; at < nodes->index + nodes->count; at++) {
+		const struct node *node = &membership_find(view->membership, at->id)->node;
 		struct route_contact *contact = &table->contacts[at->index];
 
 		contact->id = at->id;
-		memcpy(contact->endpoints,
-		       membership_find(view->membership, at->id)->node.endpoints,
-		       sizeof(contact->endpoints));
+		memcpy(contact->endpoints, node->endpoints, sizeof(contact->endpoints));
+		if (node->health.settings.acknowledges_locally)
+			table->asynchronous_until_ms = UINT64_MAX;
 	}
 	for (uint16_t p = 0; p < table->partition_count; p++) {
 		bool is_lost = view->lost && partition_set_has(view->lost, p);
@@ -146,6 +147,7 @@ static struct route_table *make(const struct route_view *view, struct route_node
 		table->is_lost[p] = is_lost || view->is_cut_off;
 		table->owners[p] = is_lost ? WIRE_MAP_NO_OWNER : owner_of(view, p, nodes);
 		table->epochs[p] = cluster_table_epoch(view->owners, p);
+		table->histories[p].successions = view->owners->successions[p];
 	}
 	return table;
 }

@@ -305,9 +305,23 @@ static void follow_goal(struct cluster_table *table, uint32_t partition,
 	}
 }
 
-static void set_entry(struct cluster_table *table, uint32_t partition,
-		      const struct partition_entry *entry)
+/* An owner that follows itself does not count, because a cache empties a partition in that way. */
+static bool is_succession(const struct partition_entry *entry, const struct table_command *command)
 {
+	return command->verb == TABLE_TAKE_COPY && command->next.epoch == entry->epoch + 1 &&
+	       !node_instance_equals(&command->next.owner, &entry->owner);
+}
+
+static void set_entry(struct cluster_table *table, const struct table_command *command)
+{
+	const struct partition_entry *entry = &command->next;
+	const uint32_t partition = command->partition;
+	uint8_t *successions = &table->successions[partition];
+
+	if (is_succession(&table->entries[partition], command))
+		*successions = (uint8_t)MIN(*successions + 1, UINT8_MAX);
+	else if (command->verb != TABLE_SET_BACKUPS)
+		*successions = 0;
 	table->homes[partition] = partition_home_after_entry(table, partition, entry);
 	follow_goal(table, partition, entry);
 	table->entries[partition] = *entry;
@@ -339,7 +353,7 @@ static void apply_bundle(struct cluster_table *table, const struct table_command
 	     p = partition_set_next(&bundle->partitions, p + 1)) {
 		const struct table_command single = cluster_table_unbundle(table, bundle, p);
 
-		set_entry(table, p, &single.next);
+		set_entry(table, &single);
 	}
 }
 
@@ -379,7 +393,7 @@ bool cluster_table_apply(struct cluster_table *table, uint64_t index,
 		apply_bundle(table, command);
 		break;
 	default:
-		set_entry(table, command->partition, &command->next);
+		set_entry(table, command);
 		break;
 	}
 	return true;
@@ -393,6 +407,7 @@ void cluster_table_begin_era(struct cluster_table *table)
 
 		entry->epoch = MIN(entry->epoch + TABLE_ERA_EPOCHS, PARTITION_EPOCH_MAX);
 		entry->change = 0;
+		table->successions[p] = 0;
 	}
 }
 

@@ -104,6 +104,10 @@ struct cluster_table {
 	struct partition_goal *goals; /* by partition; they are part of the table's memory */
 	/* These are laid out like the goals, and are all zero for a partition that is at home. */
 	struct partition_goal *homes;
+	/* In at least so many of a partition's latest epochs, a backup has succeeded the owner. No
+	 * command depends on these counts, and they begin at 0 in a table that is loaded or received.
+	 */
+	uint8_t successions[PARTITION_COUNT_MAX];
 	uint32_t member_end; /* all rows from here on are free */
 	struct table_member members[NODE_COUNT_MAX];
 	/* By partition. An owner of generation 0 was passed the partition, and has yet to load it. */

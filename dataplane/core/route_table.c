@@ -35,10 +35,10 @@ static bool allocate(struct route_table *table)
 	table->is_lost = calloc(table->partition_count, sizeof(*table->is_lost));
 	table->sets = calloc(places, sizeof(*table->sets));
 	table->contacts = calloc(table->node_count, sizeof(*table->contacts));
-	table->epoch_learned_ms = calloc(table->partition_count, sizeof(*table->epoch_learned_ms));
+	table->histories = calloc(table->partition_count, sizeof(*table->histories));
 	table->set_mask = places - 1;
 	return table->nodes && table->peers && table->owners && table->epochs && table->access &&
-	       table->is_lost && table->sets && table->contacts && table->epoch_learned_ms;
+	       table->is_lost && table->sets && table->contacts && table->histories;
 }
 
 /* All zero but for the sizes. */
@@ -89,6 +89,7 @@ struct route_table *route_table_copy(const struct route_table *table)
 	copy->turns_away = table->turns_away;
 	copy->is_cache = table->is_cache;
 	copy->has_replicas = table->has_replicas;
+	copy->asynchronous_until_ms = table->asynchronous_until_ms;
 	copy->secrets = table->secrets;
 	memcpy(copy->is_lost, table->is_lost, partition_count * sizeof(*table->is_lost));
 	memcpy(copy->nodes, table->nodes, table->node_count * sizeof(*table->nodes));
@@ -126,7 +127,7 @@ void route_table_destroy(struct route_table *table)
 	free(table->access);
 	free(table->sets);
 	free(table->contacts);
-	free(table->epoch_learned_ms);
+	free(table->histories);
 	free(table);
 }
 
@@ -259,6 +260,32 @@ int route_meet_keys(struct route_table *table, const struct route_table *before,
 			return -ENOMEM;
 	}
 	return 0;
+}
+
+/* ---- history ---- */
+
+void route_continue_history(struct route_table *table, const struct route_table *before,
+			    uint64_t now_ms)
+{
+	if (table->asynchronous_until_ms != UINT64_MAX)
+		table->asynchronous_until_ms = MIN(before->asynchronous_until_ms, now_ms);
+	for (uint32_t p = 0; p < table->partition_count; p++) {
+		const uint32_t new_epochs = table->epochs[p] - before->epochs[p];
+		const struct route_history *old = &before->histories[p];
+		struct route_history *history = &table->histories[p];
+
+		history->epoch_learned_ms = new_epochs == 0 ? old->epoch_learned_ms : now_ms;
+		history->unbroken_since_ms =
+			new_epochs <= history->successions ? old->unbroken_since_ms : now_ms;
+	}
+}
+
+bool route_has_kept_writes(const struct route_table *table, uint32_t partition, uint64_t began_ms)
+{
+	const struct route_history *history = &table->histories[partition];
+
+	return began_ms > history->epoch_learned_ms ||
+	       began_ms > MAX(history->unbroken_since_ms, table->asynchronous_until_ms);
 }
 
 /* ---- publishing ---- */

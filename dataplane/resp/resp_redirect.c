@@ -121,7 +121,7 @@ static __rte_noinline struct resp_reply redirect(struct resp_session *session, u
 	const struct front_host *host = front->host;
 	const uint16_t node = resp_redirect_node_of(front, partition);
 	const uint64_t settled_ms =
-		front_route(host)->epoch_learned_ms[partition] + RESP_REDIRECT_AFTER_MS;
+		front_route(host)->histories[partition].epoch_learned_ms + RESP_REDIRECT_AFTER_MS;
 	struct client_endpoint endpoint;
 	struct resp_reply reply;
 

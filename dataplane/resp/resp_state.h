@@ -205,9 +205,9 @@ struct resp_slot {
 	 */
 	bool is_local;
 	union {
-		/* The slot owns this transfer of a large value, which may be NULL. This is valid only with
-	 * 'front.is_large'.
-	 */
+		/* The slot owns this transfer of a large value, which may be NULL. This is valid
+		 * only with 'front.is_large'.
+		 */
 		struct resp_fetch *fetch;
 		/* A slot of the kind RESP_SLOT_WAIT owns this. */
 		struct resp_wait *wait;

@@ -76,7 +76,9 @@ enum resp_verb {
 	RESP_SCRIPT,
 	RESP_READONLY,
 	RESP_UNWATCH,
-	/* RESP_HELLO and all later verbs cannot be queued in a transaction, except for a SELECT of the present database. */
+	/* RESP_HELLO and all later verbs cannot be queued in a transaction, except for a SELECT of
+	 * the present database.
+	 */
 	RESP_HELLO,
 	RESP_AUTH,
 	RESP_SELECT,

@@ -97,7 +97,7 @@ struct resp_reply resp_wait_begin(struct resp_session *session, const struct res
 	return resp_nothing();
 }
 
-/* Lists the workers to ask. Returns false if the owner of an unconfirmed write has changed. */
+/* Lists the workers to ask. Returns false if an unconfirmed write may have been lost. */
 static bool find_owners(struct resp_wait *wait, const struct route_table *route)
 {
 	const struct resp_writes *writes = &wait->session->writes;
@@ -112,7 +112,7 @@ static bool find_owners(struct resp_wait *wait, const struct route_table *route)
 		if (!wire_filter_has(wait->filter, p))
 			continue;
 		if (wire_filter_has(writes->unconfirmed, p) &&
-		    route->epoch_learned_ms[p] >= writes->since_ms)
+		    !route_has_kept_writes(route, p, writes->since_ms))
 			return false;
 		if (node != WIRE_MAP_NO_OWNER)
 			id += p % (uint32_t)route->nodes[node].worker_count;

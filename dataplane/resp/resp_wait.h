@@ -2,9 +2,8 @@
 /* Implements WAIT. It asks the workers that own the partitions which the session has written, and
  * replies with the fewest replicas that have acknowledged in any of these. In doubt it counts fewer.
  *
- * A write that no replica had is lost with its owner, and the routes do not say why a partition has
- * a new owner. So WAIT replies 0 if that happens to a write that no WAIT has confirmed, and goes on
- * doing so until the session writes again.
+ * A new owner may lack a write if it was no replica, or if replication is asynchronous. Unless an
+ * earlier WAIT has confirmed that write, WAIT then replies 0 until the session writes again.
  *
  * It runs on the thread that serves the connection.
  */

@@ -49,6 +49,17 @@ def together(work: Callable[[Link], None]) -> bool:
         return all(list(pool.map(run, range(8))))
 
 
+def wait() -> None:
+    """WAIT finds a replica after each write, and at the end for writes that preceded all faults."""
+    busy, idle = Link(NODES[0]), Link(NODES[0])
+    assert set(idle.ask_all([["SET", f"early{number}", 1] for number in range(200)])) == {OK}
+    for number in rounds():
+        replies = busy.ask_all([["SET", f"k{number % 200}", 1], ["WAIT", 1, 0]])
+        assert replies[1] == b":1\r\n", replies
+    assert idle.number("WAIT", 1, 0) == 1
+    print(f"{number + 1} writes")
+
+
 def limiter() -> None:
     """800 hits on a limit of 500. No two get the same count, so never more than 500 are admitted."""
     for number in rounds():
@@ -284,5 +295,5 @@ def rude() -> None:
 
 if __name__ == "__main__":
     CHECKS = (limiter, window, lock, spring, aspnet, scan, flush, pipeline, long_pipeline, room_returns, frozen, rude,
-              overfill, scripts_when_full, renames)
+              overfill, scripts_when_full, renames, wait)
     {check.__name__: check for check in CHECKS}[CHECK]()

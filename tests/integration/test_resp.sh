@@ -30,9 +30,31 @@ test_a_cluster_gives_the_same_replies() {
 test_wait_counts_the_replicas_that_answer() {
 	resp_cluster --set data.workers=4 --set storage.partitions=64 --set resp.several_keys=on
 	expect_equal "replies" "$(printf 'MSET a 1 b 2 c 3\nWAIT 1 0\nWAIT 2 1000\n' | cli | xargs)" "OK 1 1"
+	start_client wait python3 "$HERE/resp_checks.py" wait "$WORK" "${NODES[0]}"
+	wait_until 10 test -e "$WORK/wait.ready"
+	node_stop a/2
+	resp_node 2 --set cluster.copies=2 --set data.workers=4 --set storage.partitions=64
+	wait_until 20 has_share n2
+	wait_until 60 is_safe
 	node_kill a/3
 	expect_equal "replicas after a death" "$(cli wait 0 1)" 0
 	expect_equal "replicas after the repair" "$(cli wait 1 0)" 1
+	touch "$WORK/stop"
+	wait_until 60 test -s "$WORK/wait.code"
+	expect_match "WAIT through a restart and a crash" "$(cat "$WORK/wait")" '^[0-9]+ writes$'
+}
+
+test_wait_doubts_a_failover_with_asynchronous_replication() {
+	resp_cluster --set cluster.acknowledge=local
+	{
+		seq -f 'SET k%g 1' 200
+		wait_until 10 replies_with 1 exists k200
+		node_signal a/3 KILL
+		wait_until 60 replies_with 1 wait 1 100
+		printf 'WAIT 1 0\nSET k 1\nWAIT 1 0\n'
+	} | cli >"$WORK/said"
+	node_reap a/3
+	expect_equal "replies" "$(tail -3 "$WORK/said" | xargs)" "0 OK 1"
 }
 
 test_the_tools_of_redis_work() {

@@ -285,6 +285,22 @@ static void values_out_of_range_have_no_effect(void)
 	free(stage.table);
 }
 
+static void only_a_backup_that_takes_over_is_a_succession(void)
+{
+	struct stage stage = stage_begin();
+
+	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_TAKE_COPY, b, a)));
+	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_SET_BACKUPS, b, c)));
+	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_TAKE_COPY, c, b)));
+	CU_ASSERT_EQUAL(stage.table->successions[0], 2);
+	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_TAKE_COPY, c, b)));
+	CU_ASSERT_EQUAL(stage.table->successions[0], 0);
+	CU_ASSERT_TRUE(set(&stage, c, TABLE_EXPIRED));
+	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_TAKE_VACANT, b, nobody)));
+	CU_ASSERT_EQUAL(stage.table->successions[0], 0);
+	free(stage.table);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -300,6 +316,7 @@ int main(void)
 		UNIT_TEST(the_operator_accepts_only_the_losses_that_were_shown),
 		UNIT_TEST(a_new_era_raises_epochs_and_lets_nobody_take_until_it_has_settled),
 		UNIT_TEST(values_out_of_range_have_no_effect),
+		UNIT_TEST(only_a_backup_that_takes_over_is_a_succession),
 		{ NULL, NULL },
 	};
 

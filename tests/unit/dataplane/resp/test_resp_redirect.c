@@ -18,7 +18,7 @@ static struct story *begin_after_move(void)
 	unit_cluster_agree(&story->cluster, partition, 1, 3);
 	route = story->cluster.nodes[0].route;
 	route->contacts[1].endpoints[CLIENT_IN_CLEAR] = (struct client_endpoint){ 7379, "b" };
-	route->epoch_learned_ms[partition] = story->host.core->now_ms;
+	route->histories[partition].epoch_learned_ms = story->host.core->now_ms;
 	return story;
 }
 

@@ -103,6 +103,19 @@ static void each_written_partition_counts(void)
 	}
 }
 
+/* Raises the epoch by two, of which the session's node knows so many to be 'successions'. */
+static void change_owner_twice(struct story *story, uint32_t successions, bool was_asynchronous)
+{
+	struct route_table *before = route_table_copy(story->cluster.nodes[0].route), *route;
+
+	before->asynchronous_until_ms = was_asynchronous ? UINT64_MAX : 0;
+	unit_cluster_agree(&story->cluster, PARTITION, OWNER, before->epochs[PARTITION] + 2);
+	route = story->cluster.nodes[0].route;
+	route->histories[PARTITION].successions = successions;
+	route_continue_history(route, before, story->host.core->now_ms);
+	route_table_destroy(before);
+}
+
 static void a_new_owner_may_lack_a_write(void)
 {
 	struct story *story = begin_with_replica();
@@ -110,9 +123,22 @@ static void a_new_owner_may_lack_a_write(void)
 	check_soon(story, "SET k 1\n", "+OK ");
 	unit_cluster_believe(&story->cluster, OWNER, PARTITION, OWNER, 3);
 	check_soon(story, "WAIT 1 50\n", ":0 ");
-	unit_cluster_agree(&story->cluster, PARTITION, OWNER, 3);
-	story->cluster.nodes[0].route->epoch_learned_ms[PARTITION] = story->host.core->now_ms;
-	check_soon(story, "WAIT 1 0\nWAIT 1 0\nSET k 1\nWAIT 1 0\n", ":0 :0 +OK :1 ");
+	change_owner_twice(story, 2, false);
+	check_soon(story, "WAIT 1 0\nSET k 1\n", ":1 +OK ");
+	change_owner_twice(story, 1, false);
+	check_soon(story, "WAIT 1 0\nWAIT 1 0\nSET k 1\nWAIT 1 0\nSET k 1\n", ":0 :0 +OK :1 +OK ");
+	change_owner_twice(story, 2, true);
+	check_soon(story, "WAIT 1 0\n", ":0 ");
+	end(story);
+}
+
+static void a_closed_connection_frees_its_wait(void)
+{
+	struct story *story = begin_with_replica();
+
+	give_text(story, "WAIT 2 0\nGET k\n");
+	run_for(story, 300);
+	CU_ASSERT_PTR_NOT_NULL(story->front.first);
 	end(story);
 }
 
@@ -122,6 +148,7 @@ int main(void)
 		UNIT_TEST(a_replica_counts_when_it_has_acknowledged),
 		UNIT_TEST(each_written_partition_counts),
 		UNIT_TEST(a_new_owner_may_lack_a_write),
+		UNIT_TEST(a_closed_connection_frees_its_wait),
 		{ NULL, NULL },
 	};
 
