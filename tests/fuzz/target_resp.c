@@ -4,6 +4,7 @@
 
 #include "dataplane/resp/resp_command.h"
 #include "dataplane/resp/resp_key.h"
+#include "dataplane/resp/resp_node.h"
 #include "tests/fuzz/fuzz.h"
 #include "dataplane/front/front_host.h"
 
@@ -52,7 +53,9 @@ static void check_command(struct resp_command *command)
 	static struct core_shared shared;
 	static struct route_table route;
 	static struct core core;
-	static struct front_host host;
+	static struct resp_node state = { .settings.marks_missing_types = true };
+	static struct front_node node = { .states[DIALECT_RESP] = &state };
+	static struct front_host host = { .node = &node };
 	struct resp_working_copy image = { .host = &host,
 					   .value = command->words[command->count - 1],
 					   .ttl_ms = 1000 };
