@@ -31,7 +31,6 @@ static void each_refused_write_removes_its_keys_in_a_cache(void)
 		{ "EVAL redis.call('set',KEYS[1],1,'nx')cjson.encode(1) 1 k", 0, 4 },
 		{ "EVAL redis.call('pexpire',KEYS[1],9000)cjson.encode(1) 1 k", 0, 4 },
 		{ "EVAL redis.pcall('hset',KEYS[1],1,1)cjson.encode(1) 1 k", 0, 4 },
-		{ "EVAL redis.call('set',KEYS[1],ARGV[1]..ARGV[1]) 1 k %", 600000, 3 },
 		{ "EVAL redis.call('sunionstore',KEYS[1],'a') 1 k", 0, 3 },
 		{ "RESTORE k 0 %", TOO_LARGE, 4 },
 		{ "RESTORE k 0 % ABSTTL REPLACE", TOO_LARGE, 3 },
@@ -98,6 +97,22 @@ static void each_refused_write_removes_its_keys_in_a_cache(void)
 		check(story, "HSET h f old\n", ":1 ");
 		check(story, array_of(rows[i / 2].words, rows[i / 2].size), "-ERR ~");
 		check(story, "DBSIZE\n", text(":%d ", i % 2 ? rows[i / 2].left_count : 4));
+		end(story);
+	}
+}
+
+/* The limit is small, because building a megabyte can use up the script's time before its write. */
+static void a_value_that_a_script_makes_too_large_removes_its_key(void)
+{
+	for (int is_cache = 0; is_cache < 2; is_cache++) {
+		struct story *story = begin_as(is_cache);
+
+		story->cluster.nodes[0].shared->large_value_size_max = 16384;
+		front_host_read_core(&story->host);
+		check(story,
+		      array_of("EVAL redis.call('set',KEYS[1],ARGV[1]..ARGV[1]) 1 k %", 10000),
+		      "-ERR ~");
+		check(story, "DBSIZE\n", is_cache ? ":2 " : ":3 ");
 		end(story);
 	}
 }
@@ -337,6 +352,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(each_refused_write_removes_its_keys_in_a_cache),
+		UNIT_TEST(a_value_that_a_script_makes_too_large_removes_its_key),
 		UNIT_TEST(a_declined_transaction_removes_what_it_would_write),
 		UNIT_TEST(a_refused_field_spares_the_other_fields),
 		UNIT_TEST(only_the_write_that_is_too_much_fails),
