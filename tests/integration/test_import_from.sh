@@ -138,8 +138,8 @@ test_a_small_target_is_an_error() {
 	expect_outcome 5 'has evicted.*import has failed' copy $OLD
 	expect_outcome 5 'do not fit.*has stored nothing' at 2 import --from $OLD
 	expect_equal "keys" "$(at 2 keys)" ""
-	expect_outcome 0 'complete: 2222 items copied, 0 of' at 2 import --from $OLD --prefix 1 --prefix 2
-	expect_outcome 0 'complete: 2222 items copied, 2222 of' at 2 import --from $OLD --prefix 1 --prefix 2
+	expect_outcome 0 'complete: 2222 items copied, 0 overwritten' at 2 import --from $OLD --prefix 1 --prefix 2
+	expect_outcome 0 'complete: 2222 items copied, 2222 overwritten' at 2 import --from $OLD --prefix 1 --prefix 2
 	with_python 'old.mset({key: bytes(20000) for key in range(1000, 2000)})'
 	expect_outcome 5 'do not fit.*has stored nothing' at 2 import --from $OLD --prefix 1
 	expect_outcome 5 'memory is full.*import has failed' at 2 import --from $OLD --no-room-check
