@@ -7,6 +7,8 @@
 
 JOBS=$TOP/tests/clients/cluster
 CLIENTS=()
+# A client may use an old map for so many seconds after an event.
+OLD_MAP_S=4
 
 # start_job NAME COMMAND...
 start_job() {
@@ -23,7 +25,6 @@ start_jobs() {
 	fi
 	start_job ioredis node "$JOBS.js" ioredis
 	start_job node-redis node "$JOBS.js" node-redis
-	start_job glide node "$JOBS.js" glide
 	start_job redis-py python3 "$JOBS.py"
 	start_job redis-py-anew python3 "$JOBS.py" anew
 	start_job php-redis php "$JOBS.php"
@@ -62,8 +63,9 @@ survive() {
 	expect_match "failed rounds" "$RESULTS" "^( [a-z-]+$2)+$"
 	# Only the watched seconds count, because reading the metrics can itself take seconds on a busy host.
 	until are_maps_fresh; do
-		expect_at_most "seconds with forwarded requests" $((++seconds)) $((4 * TIME_FACTOR))
+		expect_at_most "seconds with forwarded requests" $((++seconds)) $((OLD_MAP_S * TIME_FACTOR))
 	done
+	[ $seconds = 0 ] || echo "# requests were forwarded for $seconds s more"
 }
 
 # redis-py 4.3 asks the owner of slot 0 for the map, so the end of that node is its hardest case.
@@ -86,12 +88,12 @@ kill_member() {
 	wait_until 60 is_without "$1"
 }
 
-# go_through_events PORT
+# go_through_events PORT [FUNCTION]: the function starts the clients, in place of start_jobs.
 go_through_events() {
 	local number
 	prefer_this_case
 	join 1 2 3
-	start_jobs "127.0.0.1:$1,127.0.0.2:$1,127.0.0.3:$1"
+	"${2:-start_jobs}" "127.0.0.1:$1,127.0.0.2:$1,127.0.0.3:$1"
 	survive start =0
 	join 4
 	survive join =0
@@ -123,6 +125,19 @@ test_they_do_so_with_tls_and_a_login() {
 	init_files --store
 	SECRET=$("$GODWITCTL" user add "$WORK/secrets/users" web write app: 2>"$WORK/output") LOGIN=web
 	go_through_events 7380
+}
+
+start_glide() {
+	SEEDS=$1 start_job glide node "$JOBS.js" glide
+}
+
+# GLIDE reads the map at most every 15 to 30 s, and nodes forward its transactions meanwhile. It runs alone, so that it hides no other
+# client's old map.
+test_glide_does_so_with_tls_and_a_login() {
+	OLD_MAP_S=30
+	init_files --store
+	SECRET=$("$GODWITCTL" user add "$WORK/secrets/users" web write app: 2>"$WORK/output") LOGIN=web
+	go_through_events 7380 start_glide
 }
 
 # The client has no time-outs, and is never made anew.
