@@ -12,7 +12,8 @@ uint64_t process_resident_bytes(void);
 struct process_memory {
 	uint64_t files; /* pages of the program and its libraries that other processes share */
 	uint64_t rings; /* of packet sockets */
-	uint64_t heaps; /* of libc and DPDK, stacks, and variables; none of storage/base/mapping.h */
+	/* of libc and DPDK, stacks, and variables; none of storage/base/mapping.h */
+	uint64_t heaps;
 };
 
 void process_memory(struct process_memory *memory);
