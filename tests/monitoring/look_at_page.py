@@ -50,12 +50,15 @@ def moves(browser):
     order("v1/migrations", {"partition": 5, "node": "c"})
     browser.wait(f"{CELL.format(5)}.classList.contains('moving') && document.querySelector('#moves progress')?.value > 0.3")
     expect("move", browser.run("document.querySelector('#moves li').innerText.replace(/\\s+/g, ' ').slice(0, 15)"), "Partition 5 a →")
+    # The page learns the new owner before it learns that the job has ended.
+    browser.run("window.realFetch = fetch, fetch = (path, how) => path === 'v1/migrations' ? Promise.reject() : realFetch(path, how), 0")
     for width, theme in ((1280, "light"), (1280, "dark"), (375, "light")):
         browser.resize(width, 900, theme)
         browser.wait("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done(true))))")
         browser.picture(PICTURES / f"status-page-{width}-{theme}.png")
         look_is_sound(browser)
     browser.wait(f"{CELL.format(5)}.ariaLabel === 'Partition 5 belongs to c'", 30)
+    browser.run("fetch = realFetch, 0")
     assert owner_of(browser, 5)[1] != colour, f"partition 5 still has the colour {colour}"
     browser.wait("document.querySelector('#past li')?.innerText.includes('Partition 5')")
     browser.wait("document.querySelector('#news').textContent.includes('The migration of partition 5 has ended')")

@@ -8,12 +8,18 @@ const isOut = (partition) => partition.state === "fenced" || partition.state ===
 const copiesOf = (partition) => (partition.state === "lost" ? 0 : 1) + partition.backups.length;
 const lacksCopies = (partition) => grid.copies > 1 && copiesOf(partition) < grid.copies;
 
+/** Returns the partition's migration. Jobs and owners are fetched separately, so a job may still be listed when its target is the owner. */
+function jobOf(partition) {
+	const job = grid.jobs.get(partition.partition);
+	return job?.to === partition.owner ? undefined : job;
+}
+
 /** How much of a job is copied, 0 to 1. */
 const shareOf = (job) => (job.bytes_expected > 0 ? Math.min(1, job.bytes / job.bytes_expected) : 0);
 
 /** What is known of a partition, in words. */
 function describe(partition) {
-	const job = grid.jobs.get(partition.partition);
+	const job = jobOf(partition);
 	const owner = partition.owner === null ? "has no owner" : `belongs to ${partition.owner}`;
 	if (job)
 		return `Partition ${partition.partition} ${owner} and moves to ${job.to}: ${percent(shareOf(job))} copied`;
@@ -29,7 +35,7 @@ function describeBackups(partition) {
 }
 
 function drawCell(cell, partition) {
-	const job = grid.jobs.get(partition.partition);
+	const job = jobOf(partition);
 	const { owner } = partition;
 	const hasArrived = cell.owner !== undefined && cell.owner !== owner;
 	const classes = [chipClass(owner), job && "moving", isOut(partition) && "out", lacksCopies(partition) && "short",
@@ -55,7 +61,7 @@ function createRow(partition) {
 }
 
 function drawRow(row, partition) {
-	const job = grid.jobs.get(partition.partition);
+	const job = jobOf(partition);
 	const measured = loadOf(partition);
 	const texts = [partition.owner ?? "nobody", partition.backups.join(", "), partition.state, job?.to ?? partition.importer ?? "", String(partition.epoch),
 		measured ? count(measured.operations_per_s) : "–", measured ? bytes(measured.bytes_per_s) : "–"];
