@@ -19,11 +19,18 @@
 
 #include "dataplane/replication/replication_core.h"
 #include "dataplane/worker/core_loop.h"
-#include "storage/base/prng.h"
 #include "tests/bench/bench_median.h"
 #include "tests/unit/unit_node.h"
 #include "tests/unit/unit_require.h"
 #include "tests/unit/unit_session.h"
+
+#ifdef BENCH_OF_RELEASE
+#include "storage/prng.h"
+/* The clocks of release 0.5.0 are all CLOCK_MONOTONIC. */
+#define core_clock_init(clock, id, ...) core_clock_init(clock, __VA_ARGS__)
+#else
+#include "storage/base/prng.h"
+#endif
 
 #define PARTITIONS 16u
 #define SESSIONS 32u
