@@ -28,7 +28,8 @@ static bool may_evaluate(const struct user *user, const struct resp_command *com
 
 	if (command->count > 3 && resp_word_number(command->words[2], &key_count) && key_count > 0)
 		return user_may_use_key(user, right, command->words[3].at, command->words[3].size);
-	return user->right >= right;
+	/* A reader without keys is meant for monitoring, and has no use for Lua. */
+	return user->right >= (user->has_all_keys || user->prefix_count > 0 ? right : USER_WRITE);
 }
 
 static bool is_allowed(const struct user *user, const struct resp_command *command,

@@ -182,6 +182,9 @@ static void a_connection_follows_the_file(void)
 	use_users_file(story, "ann read" SECRET "*");
 	check(story, "EXEC\nGETEX k EX 1\nEVAL 'return 1' 0\nFLUSHALL\nGET k\nDBSIZE\n",
 	      "-NOPERM ~-NOPERM ~-NOPERM ~-NOPERM ~$1 1 :1 ");
+	check(story, "EVAL_RO 'return 1' 0\n", ":1 ");
+	use_users_file(story, "ann read" SECRET);
+	check(story, "EVAL_RO 'return 1' 0\nEVALSHA_RO a 0\n", "-NOPERM ~-NOPERM ~");
 	use_users_file(story, "all read none *");
 	check(story, "GET k\nGET k\n", "-NOAUTH Authentication required. ");
 	CU_ASSERT_TRUE(story->front.is_over);
