@@ -205,7 +205,7 @@ static const char *advice_for(struct resp_word name)
 		if (resp_word_is(name, rows[i][0]))
 			return rows[i][1];
 	}
-	return "Godwit has only some of Redis' commands, and no lists or sets";
+	return "Godwit supports only some Redis commands, and no lists or sets";
 }
 
 static __rte_noinline struct resp_reply unknown_command(struct front_host *host,

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Copies the strings and hashes of one database from Redis to Godwit, with their times to live.
+"""Copies the strings and hashes of one database from Redis to Godwit, with their TTLs.
 
 Keys that the target has already are skipped and counted. Only --delete-missing removes keys that the source lacks.
 Each key that cannot be copied, such as a list, is named, and makes the exit code 1. So does a cluster whose slots move meanwhile.
@@ -39,7 +39,7 @@ def judge_hash(source: Any, key: bytes, fields: dict[bytes, bytes]) -> Exception
     """Returns an error if a field expires. A field that has just gone counts too."""
     try:
         if knows_field_times(source) and source.execute_command("HPTTL", key, "FIELDS", len(fields), *fields) != [-1] * len(fields):
-            return ValueError("Godwit cannot hold a field with its own time to live")
+            return ValueError("Godwit cannot hold a field with its own TTL")
     except redis.ResponseError as error:
         return ValueError(str(error))
     return None

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Stores the pieces of real files as items, or reads every piece back and compares it byte by byte.
  *
- *     load_files store  ADDRESS BYTES_MAX FOLDER...
- *     load_files verify ADDRESS BYTES_MAX FOLDER...
+ *     load_files store  ADDRESS BYTES_MAX DIR...
+ *     load_files verify ADDRESS BYTES_MAX DIR...
  *
  * A file is cut into pieces of 1 to 1,200 bytes, their length drawn from a generator seeded by the offset, so that both
  * runs cut alike. The key is "PATH#OFFSET". Stops after BYTES_MAX bytes of values. Exits 0 only if every item was
@@ -149,7 +149,7 @@ int main(int argc, char **argv)
 	double start;
 
 	if (argc < 5 || (strcmp(argv[1], "store") != 0 && strcmp(argv[1], "verify") != 0)) {
-		fprintf(stderr, "usage: load_files store|verify ADDRESS BYTES_MAX FOLDER...\n");
+		fprintf(stderr, "usage: load_files store|verify ADDRESS BYTES_MAX DIR...\n");
 		return 2;
 	}
 	options.timeout_ms = 5000;

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Adds ports for Redis' cluster clients to the store of compose.yaml. In this folder:
+# Adds ports for Redis cluster clients to the store of compose.yaml. In this directory:
 #
 #	docker compose --file compose.yaml --file cluster-clients.yaml up --detach
 #

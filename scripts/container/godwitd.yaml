@@ -14,4 +14,4 @@ resp:
 
 memcached:
   listen: "[::]:11211"
-  allow: ["0.0.0.0/0", "::/0"] # also for Redis' clients
+  allow: ["0.0.0.0/0", "::/0"] # also for Redis clients

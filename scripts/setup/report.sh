@@ -237,7 +237,7 @@ write_report() {
 		command -v $program >/dev/null || die 1 "$program is missing: install the packages godwit and godwit-tools"
 	done
 	true 2>/dev/null >>"$REPORT_FILE" || die 1 "cannot write $REPORT_FILE: name another file with --output"
-	REPORT_WORK=$(mktemp -d) || die 1 "cannot create a temporary folder"
+	REPORT_WORK=$(mktemp -d) || die 1 "cannot create a temporary directory"
 	trap 'stop_programs; remove_secrets; rm -rf "$REPORT_WORK"' EXIT
 	trap 'exit 130' INT TERM
 	describe_machine "$1" >"$REPORT_WORK/details" 2>&1

@@ -11,7 +11,7 @@ function drawRoute(element, job) {
 	const { partition, from, to } = job;
 	const [source, target] = element.querySelectorAll(".chip");
 	write(element.querySelector("strong"), `Partition ${partition}`);
-	write(element.querySelector(".unseen"), isMove(job) ? "moves to" : "gets a new replica at");
+	write(element.querySelector(".unseen"), isMove(job) ? "migrates to" : "gets a new replica at");
 	drawChip(source, from);
 	drawChip(target, to);
 }

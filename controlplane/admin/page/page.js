@@ -88,7 +88,7 @@ function tellMoves(before, now) {
 	const known = new Set(before.map((job) => job.job));
 	const going = new Set(now.map((job) => job.job));
 	for (const job of now.filter(({ job: id }) => !known.has(id)))
-		tell(`Partition ${job.partition} begins to move from ${job.from} to ${job.to}`);
+		tell(`Partition ${job.partition} begins to migrate from ${job.from} to ${job.to}`);
 	for (const job of before.filter(({ job: id }) => !going.has(id)))
 		tell(`The migration of partition ${job.partition} has ended`);
 }

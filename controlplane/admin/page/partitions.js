@@ -2,7 +2,7 @@
 
 const grid = { version: null, copies: 1, partitions: [], jobs: new Map(), selected: -1, only: null, isFine: false };
 
-const WORDS = { owned: "is served", migrating: "is moving", fenced: "is not served at present", lost: "is lost: its owner is dead or cut off" };
+const WORDS = { owned: "is served", migrating: "is migrating", fenced: "is not served at present", lost: "is lost: its owner is dead or cut off" };
 const isOut = (partition) => partition.state === "fenced" || partition.state === "lost";
 
 const copiesOf = (partition) => (partition.state === "lost" ? 0 : 1) + partition.backups.length;
@@ -22,7 +22,7 @@ function describe(partition) {
 	const job = jobOf(partition);
 	const owner = partition.owner === null ? "has no owner" : `belongs to ${partition.owner}`;
 	if (job)
-		return `Partition ${partition.partition} ${owner} and moves to ${job.to}: ${percent(shareOf(job))} copied`;
+		return `Partition ${partition.partition} ${owner} and migrates to ${job.to}: ${percent(shareOf(job))} copied`;
 	return `Partition ${partition.partition} ${owner}${isOut(partition) ? ` and ${WORDS[partition.state]}` : ""}`;
 }
 
@@ -73,7 +73,7 @@ function drawDetail() {
 	if (!partition)
 		write(at("partition-detail"), "Select a partition to read about it, or a node to see which ones it owns.");
 	else
-		write(at("partition-detail"), `${describe(partition)}.${describeBackups(partition)} Epoch ${partition.epoch}.${describeLoad(loadOf(partition))} To move it: godwitctl migrate ${partition.partition} NODE`);
+		write(at("partition-detail"), `${describe(partition)}.${describeBackups(partition)} Epoch ${partition.epoch}.${describeLoad(loadOf(partition))} To migrate it: godwitctl migrate ${partition.partition} NODE`);
 }
 
 /** Says what the worst marks of the grid mean. */

@@ -44,8 +44,8 @@ static enum ctl_exit check_name(struct ctl *ctl, const char *name)
 static enum ctl_exit check_folder_and_hosts(struct ctl *ctl, int argc, char **argv)
 {
 	if (argc < 3 || argv[1][0] == '-')
-		return command_usage(ctl,
-				     "expected a folder, and the names or addresses of the nodes");
+		return command_usage(
+			ctl, "expected a directory, and the names or addresses of the nodes");
 	for (int i = 2; i < argc; i++) {
 		if (argv[i][0] == '-')
 			return command_usage(
@@ -196,8 +196,8 @@ static enum ctl_exit run_init(struct ctl *ctl, int argc, char **argv)
 	if (is_new)
 		fputs("\nThis was NOT A RENEWAL: clients with an earlier ca.pem refuse this "
 		      "certificate.\n"
-		      "To renew one, name the folder that has its ca.key, or . inside that "
-		      "folder.\n",
+		      "To renew one, name the directory that has its ca.key, or . inside that "
+		      "directory.\n",
 		      ctl->out);
 	return CTL_OK;
 }
@@ -207,7 +207,7 @@ static enum ctl_exit run_client(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code;
 
 	if (argc != 3)
-		return command_usage(ctl, "expected a folder and a name");
+		return command_usage(ctl, "expected a directory and a name");
 	code = check_name(ctl, argv[2]);
 	if (code == CTL_OK)
 		code = secure_files_certify(ctl, argv[1], argv[2]);
@@ -298,34 +298,34 @@ static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 }
 
 const struct command commands_secure[] = {
-	{ "init", "FOLDER --store|--cache [OPTION...] HOST...",
+	{ "init", "DIR --store|--cache [OPTION...] HOST...",
 	  "write the secrets and the configuration of a new cluster",
 	  "The cluster has TLS, users and two copies. Each HOST is the address or the name of one "
 	  "node. The command says what to copy where.\n"
 	  "A store keeps its items and saves snapshots. A cache evicts when it is full, and also "
-	  "opens memcached's port.\n"
+	  "opens the memcached port.\n"
 	  "--memory SIZE is each node's room for items (1G), and --workers N its number of serving "
 	  "threads (1). The partitions, the UDP ports and the time to stop follow from them.\n"
 	  "--trust NETWORK lets clients in a network such as 10.0.0.0/24 read and write all keys "
 	  "without "
 	  "TLS or a login. Other networks can then use only HTTPS. It may be repeated.\n"
-	  "Secrets that the folder has are kept, and a godwitd.yaml is never replaced.\n",
+	  "Secrets that the directory has are kept, and a godwitd.yaml is never replaced.\n",
 	  run_init_cluster, COMMAND_CHANGES },
-	{ "host add", "FOLDER HOST [--replace OLD]", "add a host to the files of init",
+	{ "host add", "DIR HOST [--replace OLD]", "add a host to the files of init",
 	  "It renews the certificate with HOST, adds HOST to godwitd.yaml and godwitctl.env, and "
 	  "says what to copy. The node joins when it starts with these files.\n"
 	  "--replace takes the host OLD out of the same files.\n",
 	  run_add_host, COMMAND_CHANGES },
-	{ "secure init", "FOLDER HOST...", "make certificates, a cluster key and a first user",
+	{ "secure init", "DIR HOST...", "make certificates, a cluster key and a first user",
 	  "Each HOST is a name or an address at which clients reach a node. The command says "
 	  "which options to set.\n"
 	  "Run it again, with all hosts, to renew the nodes' certificate or to change its hosts. "
-	  "The CA, the key and the users stay as they are. A folder without a CA gets a new "
+	  "The CA, the key and the users stay as they are. A directory without a CA gets a new "
 	  "one, which no present client trusts. The first line of output says which has "
 	  "happened.\n",
 	  run_init, COMMAND_CHANGES },
-	{ "secure client", "FOLDER NAME", "make a certificate for a client",
-	  "Nodes accept it if tls.client_ca_file is the folder's ca.pem. godwitctl user add "
+	{ "secure client", "DIR NAME", "make a certificate for a client",
+	  "Nodes accept it if tls.client_ca_file is the directory's ca.pem. godwitctl user add "
 	  "--certificate gives NAME its rights.\n",
 	  run_client, COMMAND_CHANGES },
 	{ "user add", "FILE NAME read|write|admin [--all-keys | PREFIX...]",

@@ -28,7 +28,7 @@ static const struct {
 	  "the users are the lines of the nodes' users.file; see 'godwitctl user add'" },
 	{ " user/delete user/del user/rm ", "did you mean 'user remove'?" },
 	{ " cluster/add cluster/add-node cluster/meet node/add member/add add-node ",
-	  "'godwitctl host add FOLDER HOST' prepares a new host; a node that runs already joins by "
+	  "'godwitctl host add DIR HOST' prepares a new host; a node that runs already joins by "
 	  "'cluster join'" },
 	{ " cluster/forget cluster/del-node cluster/delete ",
 	  "did you mean 'cluster leave', or 'cluster remove' for a dead node?" },

@@ -334,7 +334,7 @@ void first_config_print_host_steps(const struct first_config *config, const char
 	      out);
 	print_copy(host, out);
 	print_installation("that host", out);
-	fputs("Give the other nodes the same files, so that they find the new one after a\n"
+	fputs("Add the new host to cluster.join of the other nodes, so that they find it after a\n"
 	      "restart. They need no restart now.\n",
 	      out);
 }

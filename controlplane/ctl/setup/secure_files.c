@@ -288,8 +288,8 @@ static enum ctl_exit read_authority(struct ctl *ctl, const char *folder,
 	    X509_check_private_key(authority->x509, authority->key))
 		return check_dates(ctl, folder, authority->x509);
 	return command_fail(ctl, CTL_ERROR,
-			    "cannot read ca.pem and its key ca.key in %s: name the folder that "
-			    "godwitctl secure init has filled, which has both. An empty folder "
+			    "cannot read ca.pem and its key ca.key in %s: name the directory that "
+			    "godwitctl secure init has filled, which has both. An empty directory "
 			    "would get a new CA, which no present client trusts",
 			    folder);
 }
@@ -423,7 +423,7 @@ static enum ctl_exit fill_folder(struct ctl *ctl, const char *folder, const char
 	enum ctl_exit code = CTL_OK;
 
 	if (mkdir(folder, 0700) != 0 && errno != EEXIST)
-		return command_fail(ctl, CTL_ERROR, "cannot make the folder %s: %s", folder,
+		return command_fail(ctl, CTL_ERROR, "cannot make the directory %s: %s", folder,
 				    strerror(errno));
 	if (secure_files_need_authority(folder))
 		code = issue(ctl, folder, &authority, "ca.pem", "ca.key");

@@ -208,7 +208,7 @@ static bool take_field_times(const struct batch *batch, struct fetch *fetch,
 		return redis_link_refuse(fetch->link, reply, "HPTTL");
 	for (size_t i = 0; i < reply->elements; i++) {
 		if (reply->element[i]->integer >= 0)
-			return finish(batch, fetch, "a field of the hash has its own time to live");
+			return finish(batch, fetch, "a field of the hash has its own TTL");
 		has_changed |= reply->element[i]->integer != -1;
 	}
 	return has_changed ? begin_again(batch, fetch) : finish_hash(batch, fetch);

@@ -130,7 +130,7 @@ static void note_changes(struct copy *copy, const struct source_item *found,
 		note_change(copy, found,
 			    "the long name works as before, but SCAN shows it shortened");
 	if (item->expires_at_ms > copy->room.now_ms + GODWIT_TTL_MS_MAX)
-		note_change(copy, found, "the time to live is cut to 136 years");
+		note_change(copy, found, "the TTL is cut to 136 years");
 }
 
 static enum ctl_exit take_item(struct source *source, const struct source_item *found)

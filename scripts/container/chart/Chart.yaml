@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 apiVersion: v2
 name: godwit
-description: An in-memory key-value cluster for Redis' and memcached's clients that grows, shrinks and fails over by itself
+description: An in-memory key-value cluster for Redis and memcached clients that grows, shrinks and fails over by itself
 type: application
 version: 0.6.0
 appVersion: "0.6.0"

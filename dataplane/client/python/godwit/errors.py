@@ -78,7 +78,7 @@ def error_of(status: int, what: str, effect: str = "Nothing was changed") -> Exc
 def login_error_of(status: int, what: str, reason: str) -> Exception:
     """The same where a failed login was the cause. 'reason' says why it has failed."""
     kind = DeniedError if status == Status.DENIED else UnavailableError
-    return kind(f"{what}: the login has failed: {reason}. Check the Login's address and port, its authority, and its secret or certificate")
+    return kind(f"{what}: the login has failed: {reason}. Check the Login's address and port, its CA, and its secret or certificate")
 
 
 def failure_of(results: list[Any]) -> Optional[Exception]:

@@ -90,14 +90,14 @@ def encode_ttl(seconds: float) -> int:
 
 def is_long(ttl: float) -> bool:
     """Whether a time to live has to be sent in seconds."""
-    check_seconds("a time to live", ttl)
+    check_seconds("a TTL", ttl)
     return ttl > native.TTL_MS_MAX / 1000
 
 
 def _check_ttl(seconds: float, most: float) -> None:
-    check_seconds("a time to live", seconds)
+    check_seconds("a TTL", seconds)
     if not 0 < seconds <= most:
-        raise ValueError(f"a time to live is above 0 and at most {int(most)} seconds, or None for ever; not {seconds}")
+        raise ValueError(f"a TTL is above 0 and at most {int(most)} seconds, or None for ever; not {seconds}")
 
 
 def _checked(name: str, number: int, least: int, most: int) -> int:
@@ -258,7 +258,7 @@ def delete(key: Key, version: Optional[int] = None) -> Operation[bool]:
 
 def _with_numbers(wanted: Operation[T], delta: int, initial: Optional[int], initials: tuple[int, int]) -> Operation[T]:
     if wanted.native.ttl_ms and initial is None:
-        raise ValueError("a time to live is for a new counter only: give 'initial' as well, or call touch()")
+        raise ValueError("a TTL is for a new counter only: give 'initial' as well, or call touch()")
     wanted.native.delta = _checked("delta", delta, *NUMBERS)
     if initial is not None:
         wanted.native.has_initial = True

@@ -91,7 +91,7 @@
   {{- fail "tls.serverName and tls.publicAuthority describe a certificate of your own: set tls.existingSecret" -}}
 {{- end -}}
 {{- if and $values.tls.publicAuthority (not $values.tls.serverName) -}}
-  {{- fail "no public authority signs the name localhost: set tls.serverName to a name in the certificate" -}}
+  {{- fail "no public CA signs the name localhost: set tls.serverName to a name in the certificate" -}}
 {{- end -}}
 {{- if eq (toString $values.tls.serverName) (include "godwit.peers" .) -}}
   {{- fail "tls.serverName leads each pod to itself, so it cannot be the name by which they find each other: choose another name in the certificate" -}}
@@ -104,7 +104,7 @@
     {{- fail "clusterClients.host would be the same for all pods: put $(POD_NAME) into it" -}}
   {{- end -}}
   {{- if and .enabled $values.tls.publicAuthority (not .host) -}}
-    {{- fail "no public authority signs the pods' names, to which cluster clients connect: set clusterClients.host to names in the certificate, such as $(POD_NAME).godwit.example.com" -}}
+    {{- fail "no public CA signs the pods' names, to which cluster clients connect: set clusterClients.host to names in the certificate, such as $(POD_NAME).godwit.example.com" -}}
   {{- end -}}
 {{- end -}}
 {{- with $values.networkPolicy.egress -}}

@@ -56,7 +56,7 @@ class Arguments(unittest.TestCase):
         year = operation.set("k", b"", 365 * 86400.0, flags=7)
         self.assertEqual((year.native.opcode, year.native.ttl_ms, year.name()), (0x302, 365 * 86400, "set_flags b'k'"))
         for ttl in (0, -1, 2**32, math.inf, math.nan):
-            with self.subTest(ttl), self.assertRaisesRegex(ValueError, "a time to live is above 0 and at most 4294967295 seconds"):
+            with self.subTest(ttl), self.assertRaisesRegex(ValueError, "a TTL is above 0 and at most 4294967295 seconds"):
                 operation.set("k", b"", ttl)
 
     def test_numbers_that_do_not_fit_are_refused(self):
