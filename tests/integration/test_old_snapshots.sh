@@ -43,24 +43,9 @@ test_a_stopped_cluster_keeps_its_items_and_its_number_of_copies() {
 	check_items b 200
 }
 
-# At first only b gets this release. It is refused, and a must go on waiting for its snapshot.
-test_a_stopped_cluster_that_has_not_switched_opens_whole() {
-	form_unswitched
-	stop_at_once
-	GODWITD=$OLD_GODWITD cluster_start a "${COPIES[@]}" --set cluster.join=none
-	launch_all b
-	exits_with_advice b "$THIRD_ADVICE"
-	wait_until 60 sees_dead a b
-	node_stop a
-	launch_all a b c
-	wait_until 60 are_well a b c
-	check_items c 200
-}
-
-# The files say that c runs 0.3.0, which must not hold the others up for good.
-test_a_majority_starts_from_files_of_the_third_release() {
+# Afterwards each file lists all members as alive. After a stop, it lists those as left whose good-bye came before the save.
+save_and_kill_all() {
 	local node
-	RELEASE=d8efbfc8 form_old
 	for node in a b c; do
 		wait_until 10 ctl $node snapshot save >/dev/null 2>&1
 	done
@@ -68,6 +53,35 @@ test_a_majority_starts_from_files_of_the_third_release() {
 	for node in a b c; do
 		node_reap $node
 	done
+}
+
+test_a_stopped_cluster_that_has_not_switched_opens_whole() {
+	form_unswitched
+	stop_at_once
+	launch_all a b c
+	wait_until 60 are_well a b c
+	check_items c 200
+}
+
+# At first only b gets this release. It is refused, and a must go on waiting for its snapshot.
+test_a_refused_member_is_still_awaited() {
+	form_unswitched
+	save_and_kill_all
+	GODWITD=$OLD_GODWITD cluster_start a "${COPIES[@]}" --set cluster.join=none
+	launch_all b
+	exits_with_advice b "$THIRD_ADVICE"
+	wait_until 60 sees_dead a b
+	node_stop a
+	launch_all a b c
+	accept_loss a 'Taken from a snapshot that may lack writes'
+	wait_until 60 are_well a b c
+	check_items c 200
+}
+
+# The files say that c runs 0.3.0, which must not hold the others up for good.
+test_a_majority_starts_from_files_of_the_third_release() {
+	RELEASE=d8efbfc8 form_old
+	save_and_kill_all
 	launch_all a b
 	wait_until 60 logged a 'reached a majority of the voters'
 	launch_all c
