@@ -30,6 +30,8 @@ struct runner {
 	uint32_t stop;    /* atomic: enum load_stop */
 	uint32_t running; /* atomic: workers still in the phase */
 	uint64_t progress_ops;
+	/* These are the latencies that earlier progress lines have covered. */
+	struct histogram *progress_latency;
 	uint64_t progress_at; /* ticks */
 	uint64_t point_at;    /* ticks: when the timeline gets its next point */
 	bool reads_steps;     /* until one asks for another load */
@@ -84,6 +86,12 @@ static const char *phase_name(const struct runner *runner, uint64_t now)
 	return now < runner->phase.measure_from ? "warm-up" : "run";
 }
 
+static void erase_progress(const struct runner_plan *plan)
+{
+	if (plan->progress && plan->progress_in_place)
+		fprintf(plan->progress, "\r%78s\r", "");
+}
+
 static void print_progress(struct runner *runner, uint64_t now, const struct tally *all,
 			   const struct histogram *latency)
 {
@@ -91,8 +99,8 @@ static void print_progress(struct runner *runner, uint64_t now, const struct tal
 	double seconds = clock_seconds(clock, now - runner->progress_at);
 	uint64_t ops = all->received_ops;
 
-	fprintf(runner->plan->progress, "%s%-7s %5.1f s %9.3f M ops/s",
-		runner->plan->progress_in_place ? "\r" : "", phase_name(runner, now),
+	erase_progress(runner->plan);
+	fprintf(runner->plan->progress, "%-7s %5.1f s %9.3f M ops/s", phase_name(runner, now),
 		clock_seconds(clock, now - runner->phase.start),
 		(double)(ops - runner->progress_ops) / seconds / 1e6);
 	if (latency->max)
@@ -100,7 +108,7 @@ static void print_progress(struct runner *runner, uint64_t now, const struct tal
 			(double)histogram_percentile(latency, 50.0) / 1e3,
 			(double)histogram_percentile(latency, 99.0) / 1e3);
 	fprintf(runner->plan->progress, "  lost %llu%s", (unsigned long long)all->lost,
-		runner->plan->progress_in_place ? "  " : "\n");
+		runner->plan->progress_in_place ? "" : "\n");
 	fflush(runner->plan->progress);
 	runner->progress_ops = ops;
 	runner->progress_at = now;
@@ -131,8 +139,11 @@ static void show_progress(struct runner *runner, uint64_t now)
 
 	if (all && latency) {
 		merge(runner, all, all);
-		if (runner->phase.kind == LOAD_RUN)
+		if (runner->phase.kind == LOAD_RUN) {
 			merge_measured_latencies(runner, latency);
+			histogram_subtract(latency, runner->progress_latency);
+			histogram_merge(runner->progress_latency, latency);
+		}
 		print_progress(runner, now, all, latency);
 	}
 	free(all);
@@ -421,7 +432,8 @@ static int create_workers(struct runner *runner, struct transport *const *transp
 	result->rest = tally_create();
 	runner->told = tally_create();
 	runner->told_at = clock_now();
-	while (result->measured && result->rest && runner->told &&
+	runner->progress_latency = calloc(1, sizeof(*runner->progress_latency));
+	while (result->measured && result->rest && runner->told && runner->progress_latency &&
 	       runner->created < runner->settings->worker_count) {
 		struct load_worker *worker =
 			load_worker_create(runner->settings, runner->created,
@@ -451,8 +463,7 @@ int runner_run(const struct load_settings *settings, const struct runner_plan *p
 	status = create_workers(&runner, transports);
 	if (status == 0)
 		status = run_phases(&runner);
-	if (plan->progress && plan->progress_in_place)
-		fprintf(plan->progress, "\r%78s\r", "");
+	erase_progress(plan);
 	if (status == 0 || runner.created == settings->worker_count)
 		merge(&runner, result->measured, result->rest);
 	for (uint32_t i = 0; i < runner.created; i++) {
@@ -465,6 +476,7 @@ int runner_run(const struct load_settings *settings, const struct runner_plan *p
 		load_worker_destroy(runner.workers[i]);
 	}
 	free(runner.told);
+	free(runner.progress_latency);
 	return status;
 }
 

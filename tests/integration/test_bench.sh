@@ -119,6 +119,20 @@ test_progress_leaves_the_load_out_and_a_list_leads_to_the_node() {
 	! grep -q '^warm-up .* p50' "$WORK/output" || fail "latency before the measured time"
 }
 
+test_progress_has_the_latency_of_each_second() {
+	local generator
+	net_create a
+	node_start a --set data.address=127.0.0.1/8
+	in_net a "$BENCH" --server 127.0.0.1 --load 100 --rate 50 --warmup 0.1 --duration 8 --late-share 100 --timeout 5000 >"$WORK/output" 2>&1 &
+	generator=$!
+	wait_until 20 grep -q '^run .* p99' "$WORK/output"
+	kill -STOP "$(node_pid a)"
+	sleep 1.5
+	kill -CONT "$(node_pid a)"
+	wait $generator || fail "godwit-bench: exit $?"
+	expect_match "seconds with a p99 above a second" "$(awk '/^run .* p99/ { printf "%d", ($10 > 1e6) }' "$WORK/output")" '1.*0$'
+}
+
 test_memif_with_verification() {
 	net_create a
 	memif_start a
