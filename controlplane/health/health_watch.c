@@ -217,7 +217,7 @@ void full_watch_look(struct full_watch *watch, const struct refusal_facts *facts
 		if (watch->backup != 0)
 			log_info(facts->log, "memory",
 				 facts->backup_limit == ROOM_NO_LIMIT
-					 ? "the replicas have room again"
+					 ? "the replica that was full last has room again"
 					 : "has refused no write lately, but a replica is still "
 					   "nearly full",
 				 "count=%" PRIu64, event->value - event->before);

@@ -95,7 +95,7 @@ static void an_owner_names_its_full_backup_and_is_not_full_itself(void)
 	pass(&stage, 40, 0, 0);
 	CU_ASSERT_EQUAL(stage.health.full_backup, 0);
 	CU_ASSERT_EQUAL(times_logged(&stage, "backup=c"), 1);
-	CU_ASSERT_EQUAL(times_logged(&stage, "the replicas have room again count=501"), 1);
+	CU_ASSERT_EQUAL(times_logged(&stage, "full last has room again count=501"), 1);
 	CU_ASSERT_EQUAL(times_logged(&stage, "storage.memory"), 0);
 	stage_end(&stage);
 }
@@ -165,14 +165,14 @@ static void a_backup_is_full_only_until_it_has_freed_a_reserve(void)
 	stage.facts.backup_limit = ROOM_NO_LIMIT;
 	pass(&stage, 1, 0, 0);
 	CU_ASSERT_EQUAL(stage.health.full_backup, 0);
-	CU_ASSERT_EQUAL(times_logged(&stage, "the replicas have room again"), 1);
+	CU_ASSERT_EQUAL(times_logged(&stage, "full last has room again"), 1);
 
 	stage.facts.backup_limit = ROOM_INDEX;
 	pass(&stage, 1, 0, 10);
 	pass(&stage, 40, 0, 0);
 	CU_ASSERT_EQUAL(stage.health.full_backup, 0);
 	CU_ASSERT_EQUAL(times_logged(&stage, "a replica is still nearly full"), 1);
-	CU_ASSERT_EQUAL(times_logged(&stage, "the replicas have room again"), 1);
+	CU_ASSERT_EQUAL(times_logged(&stage, "full last has room again"), 1);
 	stage_end(&stage);
 }
 
