@@ -106,14 +106,11 @@ static int check_packet_socket(const struct port_options *options, const struct 
 
 static int check_xdp_socket(const struct port_options *options, const struct failure *failure)
 {
-	int result = check_packet_socket(options, failure);
+	int result;
 
-	if (result == -EPERM)
-		return failure_set(
-			failure, result,
-			"an af_xdp port needs root, or CAP_NET_RAW, CAP_NET_ADMIN, CAP_BPF "
-			"and CAP_IPC_LOCK: for the service, install godwitd-nic.conf as "
-			"its first lines say");
+	if (port_kernel_check_socket(AF_PACKET) == -EPERM)
+		return failure_set(failure, -EPERM, XDP_CAPABILITIES_ADVICE);
+	result = check_packet_socket(options, failure);
 	if (result < 0)
 		return result;
 	result = port_kernel_check_socket(AF_XDP);

@@ -101,10 +101,14 @@ test_one_option_bypasses_the_kernel_and_the_host_goes_on() {
 }
 
 test_four_capabilities_are_enough() {
-	local rights=-all,+net_admin,+net_raw,+bpf,+ipc_lock
+	local missing rights=-all,+net_admin,+net_raw,+bpf,+ipc_lock
 	hosts_create 1 a
-	expect_match "advice without them" "$(in_net a setpriv --bounding-set -all "$GODWITD" "${NODE_DEFAULTS[@]}" "${XDP[@]}" 2>&1)" \
-		'CAP_NET_RAW, CAP_NET_ADMIN, CAP_BPF and CAP_IPC_LOCK.*godwitd-nic.conf'
+	for missing in all net_admin net_raw bpf ipc_lock; do
+		expect_match "advice without $missing" \
+			"$(in_net a timeout $READY_S_MAX prlimit --memlock=65536 setpriv --bounding-set "$rights,-$missing" \
+				"$GODWITD" "${NODE_DEFAULTS[@]}" "${XDP[@]}" 2>&1)" \
+			'CAP_NET_RAW, CAP_NET_ADMIN, CAP_BPF and CAP_IPC_LOCK, which godwitd-nic.conf gives the service'
+	done
 	NODE_DEFAULTS=(--bounding-set "$rights" "$GODWITD" "${NODE_DEFAULTS[@]}")
 	GODWITD=setpriv xdp_start a
 	verified_load hub

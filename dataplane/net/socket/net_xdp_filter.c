@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "dataplane/net/packet/packet_format.h"
+#include "dataplane/net/socket/net_xdp_socket.h"
 #include "dataplane/net/socket/port_xdp.h"
 #include "dataplane/wire/wire_codec.h"
 
@@ -171,8 +172,8 @@ int xdp_filter_open(struct xdp_filter *filter, const struct xdp_filter_options *
 					    : load_program(options, filter->sockets_fd);
 	if (program_fd < 0)
 		return failure_set(failure, program_fd,
-				   "cannot load an XDP program (%s): run as root or with CAP_BPF "
-				   "and CAP_NET_ADMIN, or set data.port.kind=socket",
+				   "cannot load an XDP program (%s): " XDP_CAPABILITIES_ADVICE
+				   ". data.port.kind=socket needs none",
 				   strerror(-program_fd));
 	filter->link_fd = bpf_link_create(program_fd, (int)options->interface, BPF_XDP, &link);
 	close(program_fd);

@@ -12,6 +12,13 @@
  */
 #define XDP_SOCKET_MTU_MAX 3826u
 
+/* Different steps of opening the port need different capabilities. Each error names all of them,
+ * so that the next start succeeds.
+ */
+#define XDP_CAPABILITIES_ADVICE                                                                    \
+	"an af_xdp port needs root, or CAP_NET_RAW, CAP_NET_ADMIN, CAP_BPF and CAP_IPC_LOCK, "     \
+	"which godwitd-nic.conf gives the service"
+
 /* The kernel copies frames to and from the socket's memory. The card never receives into it, so a
  * node that stalls takes no buffers from the host's own traffic.
  *
