@@ -324,16 +324,19 @@ json_t *cluster_nodes_json(const struct cluster *cluster)
 	return json_pack("{ss so}", "self", membership_self(membership)->name, "nodes", nodes);
 }
 
-/* Whether a living member announces 'partition' in the set that 'pick' chooses; its name, or NULL. */
-static const char *announcer(const struct cluster *cluster, uint32_t partition,
-			     bool (*says)(const struct node *node, uint32_t partition))
+/* Returns the name of a living member that is taking the partition from 'owner', or NULL. A new
+ * owner still announces its import for a moment after the move.
+ */
+static const char *importer_of(const struct cluster *cluster, uint32_t partition,
+			       const struct member *owner)
 {
 	const struct membership *membership = cluster_members(cluster);
 
 	for (uint32_t i = 0; i < membership_index_end(membership); i++) {
 		const struct member *member = membership_at(membership, i);
 
-		if (member_may_run(cluster, member) && says(&member->node, partition))
+		if (member != owner && member_may_run(cluster, member) &&
+		    node_is_importing(&member->node, partition))
 			return member->node.name;
 	}
 	return NULL;
@@ -371,7 +374,7 @@ static json_t *partition_json(const struct cluster *cluster, uint32_t partition)
 			 owner ? owner->node.name : NULL, "epoch",
 			 cluster_table_epoch(owners, partition), "state",
 			 state_of(cluster, partition, owner), "importer",
-			 announcer(cluster, partition, node_is_importing), "backups",
+			 importer_of(cluster, partition, owner), "backups",
 			 backups_json(cluster, partition));
 }
 

@@ -105,6 +105,29 @@ QUIET_SCENE(an_import_is_announced_and_makes_the_owner_migrate, THREE_NODES)
 	expect_owner(sim, 1, 2);
 }
 
+QUIET_SCENE(no_member_shows_the_new_owner_as_the_importer, THREE_NODES)
+{
+	uint32_t moving = 0, moving_to_owner = 0;
+
+	fill(sim);
+	CU_ASSERT_EQUAL(import(sim, 1, P), 0);
+	for (uint32_t ms = 0; ms < 2000; ms++) {
+		for (uint32_t i = 0; i < NODES; i++) {
+			json_t *json = cluster_partitions_json(cluster_at(sim, i));
+			const json_t *row = json_array_get(json_object_get(json, "partitions"), P);
+			const json_t *importer = json_object_get(row, "importer");
+
+			moving += json_is_string(importer);
+			moving_to_owner += json_equal(importer, json_object_get(row, "owner")) != 0;
+			json_decref(json);
+		}
+		run_ms(sim, 1);
+	}
+	CU_ASSERT(moving > 0);
+	CU_ASSERT_EQUAL(moving_to_owner, 0);
+	expect_owner(sim, 1, 2);
+}
+
 QUIET_SCENE(nothing_is_scanned_before_the_worker_ships_writes, THREE_NODES)
 {
 	fill(sim);
@@ -399,6 +422,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(an_import_is_announced_and_makes_the_owner_migrate),
+		UNIT_TEST(no_member_shows_the_new_owner_as_the_importer),
 		UNIT_TEST(nothing_is_scanned_before_the_worker_ships_writes),
 		UNIT_TEST(an_announcement_alone_moves_nothing),
 		UNIT_TEST(the_source_keeps_its_items_and_its_mark_until_it_knows_the_next_owner),
