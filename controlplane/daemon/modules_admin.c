@@ -30,7 +30,8 @@ static void tell_settled(struct daemon *daemon)
 	    !cluster_config_of(daemon->cluster)->has_bus)
 		return;
 	daemon->has_told_settled = true;
-	log_info(daemon->log, "node", "settled: a rolling restart may go on with the next node");
+	log_info(daemon->log, "node",
+		 "settled: 'godwitctl cluster check --strict' says whether the next node may stop");
 	service_manager_tell(&daemon->manager, "STATUS=serving, and settled in its cluster");
 }
 

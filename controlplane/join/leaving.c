@@ -344,7 +344,8 @@ static void report(struct cluster *cluster)
 		log_warning(cluster_log(cluster), "cluster",
 			    "the other members have no room for this node's copies, so it "
 			    "may stop without handing them over: add a node or delete items",
-			    "left=%u seconds_left=%u", owned_count(cluster), seconds_left);
+			    "left=%u seconds_left=%u has_replicas=%s", owned_count(cluster),
+			    seconds_left, cluster_intent(cluster)->is_keeping ? "yes" : "no");
 }
 
 static bool is_leaving_too(const struct cluster *cluster __rte_unused, const struct member *member)
@@ -386,7 +387,8 @@ static void go_on_stopping(struct cluster *cluster)
 		log_warning(cluster_log(cluster), "cluster",
 			    "stops before the hand-over is complete, because the time that "
 			    "cluster.handover_ms gives is over",
-			    "left=%u", owned_count(cluster));
+			    "left=%u has_replicas=%s", owned_count(cluster),
+			    cluster_intent(cluster)->is_keeping ? "yes" : "no");
 	if (!obstacle)
 		leaving->vote_until_ms = 0;
 	else if (leaving->vote_until_ms == 0)
