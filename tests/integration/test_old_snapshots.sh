@@ -78,6 +78,20 @@ test_a_refused_member_is_still_awaited() {
 	check_items c 200
 }
 
+# After a clean stop, a's file may list b as left. In either case the cluster must open whole, and report no loss.
+test_a_refusal_after_a_clean_stop_loses_nothing() {
+	form_unswitched
+	stop_at_once
+	GODWITD=$OLD_GODWITD cluster_start a "${COPIES[@]}" --set cluster.join=none
+	launch_all b
+	exits_with_advice b "$THIRD_ADVICE"
+	wait_until 60 eval '[[ $(states_at a) =~ b=(dead|left) ]]'
+	node_stop a
+	launch_all a b c
+	wait_until 60 are_well a b c
+	check_items c 200
+}
+
 # The files say that c runs 0.3.0, which must not hold the others up for good.
 test_a_majority_starts_from_files_of_the_third_release() {
 	RELEASE=d8efbfc8 form_old
