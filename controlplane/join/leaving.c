@@ -380,7 +380,8 @@ static void go_on_stopping(struct cluster *cluster)
 		log_warning(cluster_log(cluster), "cluster",
 			    "the hand-over makes no progress, so this node leaves its partitions "
 			    "to their replicas",
-			    "left=%u", owned_count(cluster));
+			    "left=%u has_replicas=%s", owned_count(cluster),
+			    cluster_intent(cluster)->is_keeping ? "yes" : "no");
 	obstacle = find_reason_to_end(cluster);
 	if (cluster_now(cluster) >= leaving->stop_at_ms && leaving->vote_until_ms == 0 &&
 	    cluster_is_in(cluster, CLUSTER_LEAVING))

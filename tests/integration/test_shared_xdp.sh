@@ -103,6 +103,8 @@ test_one_option_bypasses_the_kernel_and_the_host_goes_on() {
 test_four_capabilities_are_enough() {
 	local missing rights=-all,+net_admin,+net_raw,+bpf,+ipc_lock
 	hosts_create 1 a
+	xdp_start a
+	node_stop a
 	for missing in all net_admin net_raw bpf ipc_lock; do
 		expect_match "advice without $missing" \
 			"$(in_net a timeout $READY_S_MAX prlimit --memlock=65536 setpriv --bounding-set "$rights,-$missing" \

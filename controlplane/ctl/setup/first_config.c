@@ -335,6 +335,6 @@ void first_config_print_host_steps(const struct first_config *config, const char
 	print_copy(host, out);
 	print_installation("that host", out);
 	fputs("Add the new host to cluster.join of the other nodes, so that they find it after a\n"
-	      "restart. They need no restart now.\n",
+	      "restart. If it replaces a host, remove that one there. They need no restart now.\n",
 	      out);
 }

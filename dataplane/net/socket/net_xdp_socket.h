@@ -17,7 +17,7 @@
  */
 #define XDP_CAPABILITIES_ADVICE                                                                    \
 	"an af_xdp port needs root, or CAP_NET_RAW, CAP_NET_ADMIN, CAP_BPF and CAP_IPC_LOCK, "     \
-	"which godwitd-nic.conf gives the service"
+	"which godwitd-nic.conf gives the service, and --cap-add gives a container"
 
 /* The kernel copies frames to and from the socket's memory. The card never receives into it, so a
  * node that stalls takes no buffers from the host's own traffic.
