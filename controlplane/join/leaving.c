@@ -344,7 +344,7 @@ static void report(struct cluster *cluster)
 		log_warning(cluster_log(cluster), "cluster",
 			    "the other members have no room for this node's copies, so it "
 			    "may stop without handing them over: add a node or delete items",
-			    "left=%u seconds_left=%u has_replicas=%s", owned_count(cluster),
+			    "left=%u seconds_left=%u is_replicating=%s", owned_count(cluster),
 			    seconds_left, cluster_intent(cluster)->is_keeping ? "yes" : "no");
 }
 
@@ -380,7 +380,7 @@ static void go_on_stopping(struct cluster *cluster)
 		log_warning(cluster_log(cluster), "cluster",
 			    "the hand-over makes no progress, so this node leaves its partitions "
 			    "to their replicas",
-			    "left=%u has_replicas=%s", owned_count(cluster),
+			    "left=%u is_replicating=%s", owned_count(cluster),
 			    cluster_intent(cluster)->is_keeping ? "yes" : "no");
 	obstacle = find_reason_to_end(cluster);
 	if (cluster_now(cluster) >= leaving->stop_at_ms && leaving->vote_until_ms == 0 &&
@@ -388,7 +388,7 @@ static void go_on_stopping(struct cluster *cluster)
 		log_warning(cluster_log(cluster), "cluster",
 			    "stops before the hand-over is complete, because the time that "
 			    "cluster.handover_ms gives is over",
-			    "left=%u has_replicas=%s", owned_count(cluster),
+			    "left=%u is_replicating=%s", owned_count(cluster),
 			    cluster_intent(cluster)->is_keeping ? "yes" : "no");
 	if (!obstacle)
 		leaving->vote_until_ms = 0;

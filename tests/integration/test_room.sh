@@ -103,7 +103,7 @@ test_a_stop_that_waits_for_room_is_reported() {
 	wait_until 30 load 17k
 	wait_until 20 says 'no room to replace its copies' cluster check
 	kill -TERM "$(node_pid a/3)"
-	wait_until 20 logged a/3 "warning cluster: the other members have no room for this node's copies.* left=0 .* has_replicas=yes"
+	wait_until 20 logged a/3 "warning cluster: the other members have no room for this node's copies.* left=0 .* is_replicating=yes"
 	for host in 127.0.0.{1,2,3}; do
 		wait_until 10 is_refused 'n3 is stopping, but the other nodes have no room' --admin "$host" cluster check --strict
 	done

@@ -119,12 +119,12 @@ static int open_workers(struct port_bypass *bypass, const struct port_opening *o
 		result = open_worker(bypass, o, w);
 	if (result == 0)
 		return 0;
-	return failure_set(
-		o->failure, result, "cannot open AF_XDP sockets on the %u queues of %s (%s): %s",
-		bypass->queue_count, o->port->device, strerror(-result),
-		result == -ENOBUFS
-			? "at this limit of locked memory (ulimit -l), " XDP_CAPABILITIES_ADVICE
-			: "data.port.kind=socket works on the same address");
+	return failure_set(o->failure, result,
+			   "cannot open AF_XDP sockets on the %u queues of %s (%s): %s",
+			   bypass->queue_count, o->port->device, strerror(-result),
+			   result == -ENOBUFS ? "raise the limit of locked memory (ulimit -l). "
+						"Otherwise " XDP_CAPABILITIES_ADVICE
+					      : "data.port.kind=socket works on the same address");
 }
 
 int port_bypass_open(struct port_opening *o)
