@@ -189,17 +189,11 @@ const char *users_file_parse(struct users *users, const char *text, size_t size,
 	return NULL;
 }
 
-static bool has_comment(const char *text, size_t size, const char *comment)
-{
-	const char *found = memmem(text, size, comment, strlen(comment));
-
-	return found && (found == text || found[-1] == '\n');
-}
-
 bool users_file_allows_guests(const char *text, size_t size)
 {
-	return has_comment(text, size, USERS_FILE_GUESTS) ||
-	       has_comment(text, size, USERS_FILE_GUESTS_OF_INIT);
+	const char *found = memmem(text, size, USERS_FILE_GUESTS, strlen(USERS_FILE_GUESTS));
+
+	return found && (found == text || found[-1] == '\n');
 }
 
 void users_file_add_guests(struct users *users, const char *text, size_t size)

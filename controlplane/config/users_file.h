@@ -14,19 +14,18 @@
  */
 #define USERS_FILE_SECRET "sha256:"
 #define USERS_FILE_ALTERNATIVE_NAME "certificate:"
-/* This is a comment, so that release 0.3.0 reads the file. The chart has the same text. */
+/* This is a comment, so that release 0.3.0 reads the file. The chart has the same text. Do not reword it: after a downgrade, an
+ * earlier release would refuse the guests.
+ */
 #define USERS_FILE_GUESTS                                                                          \
 	"# This line lets clients in without a login where users.guests is on, as in a chart "     \
 	"without users.enabled."
-/* godwitctl init writes this one, which has the same effect. */
-#define USERS_FILE_GUESTS_OF_INIT                                                                  \
-	"# The option users.guests, which is off by default, needs this comment."
 
 /* Adds the users of 'text'. Returns NULL, or a constant that says what is wrong in line '*line_number'; 0 stands for the whole text. */
 const char *users_file_parse(struct users *users, const char *text, size_t size,
 			     uint32_t *line_number);
 
-/* Whether a line begins with one of the two comments about guests. */
+/* Whether a line begins with USERS_FILE_GUESTS. */
 bool users_file_allows_guests(const char *text, size_t size);
 
 /* Adds the user "all write none *" if that is so, and the text could have that user as well. */

@@ -225,7 +225,7 @@ test_scripts_can_still_add_their_options_to_the_file_of_init() {
 	NODE_DEFAULTS=()
 	node_start a --config "$WORK/new/godwitd.yaml" --set node.name=a
 	expect_match "options" "$(options_of "$WORK/new")" 'workers: 2.*memory: 128M.*:11211.*order: connection'
-	expect_match "log" "$(cat "$(node_log a)")" 'no-break space.*users:4'
+	expect_match "log" "$(cat "$(node_log a)")" 'no-break space.*users:5'
 }
 
 test_a_silent_name_server_does_not_hold_up_a_node() {

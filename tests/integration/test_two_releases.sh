@@ -136,6 +136,28 @@ test_a_cluster_that_was_stopped_at_once_keeps_items_and_votes() {
 	stopped_upgrade stop_at_once
 }
 
+# These are the steps for a downgrade in docs/reference/upgrading.md.
+test_a_cluster_of_init_downgrades_under_load() {
+	local node address
+	PRODUCTION_TRUST=10.77.0.0/24 PRODUCTION_DELAY_US=500 production_form
+	store_sizes a
+	use_release "$LAST_RELEASE"
+	sed -i '/mark_missing_types:/d; /address_from_join:/d' "$WORK"/{secrets,a,b,c}/godwitd.yaml
+	checked_load_start 3000
+	for node in c b a; do
+		node_stop $node
+		address=$(data_address $node)
+		sed -i "s/address: auto/address: $address/; /^resp:/a\  cluster_advertise: $address" "$WORK/$node/godwitd.yaml"
+		GODWITD=$OLD_GODWITD PRODUCTION_SUBJECT=resp.cluster_advertise production_start $node
+		wait_until 40 has_share $node
+		wait_until 40 are_well a b c
+		expect_equal "a write without a login at $node" "$(in_net hub redis-cli -h "$address" set guest 1)" OK
+	done
+	checked_load_end
+	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
+	GODWITD=$OLD_GODWITD expect_upgraded_without_loss
+}
+
 test_unusual_http_requests_are_answered_as_by_the_last_release() {
 	local before
 	use_release "$LAST_RELEASE"

@@ -24,6 +24,9 @@
 #define MODE_SECRET 0600
 #define MODE_PUBLIC 0644
 #define CERTIFIED_HOSTS_MAX 1024u
+#define GUESTS_COMMENT                                                                             \
+	"# The next comment has no effect while the option users.guests is off, its "              \
+	"default.\n" USERS_FILE_GUESTS
 
 /* ---- files ---- */
 
@@ -390,7 +393,7 @@ static enum ctl_exit make_user(struct ctl *ctl, const char *folder, const char *
 			       const char *right, const char *comment)
 {
 	struct secure_secret secret;
-	char path[PATH_MAX], line[sizeof(secret.proof) + sizeof(USERS_FILE_GUESTS) + 16];
+	char path[PATH_MAX], line[sizeof(secret.proof) + sizeof(GUESTS_COMMENT) + 16];
 	enum ctl_exit code = secure_secret_make(ctl, &secret);
 
 	if (code == CTL_OK)
@@ -414,8 +417,8 @@ bool secure_files_need_authority(const char *folder)
 	       !has_file(folder, "node.pem");
 }
 
-static enum ctl_exit fill_folder(struct ctl *ctl, const char *folder, const char *const *hosts,
-				 uint32_t host_count, const char *users_comment)
+enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char *const *hosts,
+				uint32_t host_count)
 {
 	const struct certificate_request authority = { .use = CERTIFICATE_AUTHORITY,
 						       .name = "Godwit cluster authority",
@@ -432,14 +435,8 @@ static enum ctl_exit fill_folder(struct ctl *ctl, const char *folder, const char
 	if (code == CTL_OK && !has_file(folder, "cluster.key"))
 		code = make_cluster_key(ctl, folder);
 	if (code == CTL_OK && !has_file(folder, "users"))
-		code = make_user(ctl, folder, "admin", "admin", users_comment);
+		code = make_user(ctl, folder, "admin", "admin", "\n" GUESTS_COMMENT);
 	return code;
-}
-
-enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char *const *hosts,
-				uint32_t host_count)
-{
-	return fill_folder(ctl, folder, hosts, host_count, "\n" USERS_FILE_GUESTS);
 }
 
 /* Returns what 'writer' writes, which the caller frees, or NULL. */
@@ -507,11 +504,10 @@ enum ctl_exit secure_files_init_cluster(struct ctl *ctl, const struct first_conf
 			path);
 	for (uint32_t i = 0; i < config->host_count; i++)
 		hosts[i] = config->hosts[i];
-	code = fill_folder(ctl, config->folder, hosts, config->host_count,
-			   "\n" USERS_FILE_GUESTS_OF_INIT);
+	code = secure_files_init(ctl, config->folder, hosts, config->host_count);
 	if (code == CTL_OK && config->options.memcached_allow.count > 0)
 		code = change_users(ctl, join(path, config->folder, "/", "users"), allow_guests,
-				    USERS_FILE_GUESTS_OF_INIT);
+				    GUESTS_COMMENT);
 	if (code == CTL_OK && !has_file(config->folder, "app.secret"))
 		code = make_user(ctl, config->folder, "app", "write", "");
 	if (code != CTL_OK)
