@@ -44,7 +44,7 @@ old_cluster() {
 }
 
 # A cluster in which most nodes have lost their votes begins a new era.
-expect_upgraded_without_loss() {
+expect_switched_without_loss() {
 	local node
 	wait_until 60 are_well a b c
 	for node in a b c; do
@@ -78,7 +78,7 @@ rolling_upgrade() {
 	wait_until 10 has_counted a datagrams_opened 1
 	checked_load_end
 	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
-	expect_upgraded_without_loss
+	expect_switched_without_loss
 }
 
 test_a_rolling_upgrade_with_one_copy_loses_nothing() {
@@ -118,7 +118,7 @@ stopped_upgrade() {
 	expect_equal "items" "$(grep -c '"key"' "$WORK/before")" $((3000 + ${#VALUE_SIZES[@]}))
 	"$1"
 	production_start a b c
-	expect_upgraded_without_loss
+	expect_switched_without_loss
 	all_items | cmp - "$WORK/before" || fail "the items have changed"
 }
 
@@ -155,7 +155,7 @@ test_a_cluster_of_init_downgrades_under_load() {
 	done
 	checked_load_end
 	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
-	GODWITD=$OLD_GODWITD expect_upgraded_without_loss
+	GODWITD=$OLD_GODWITD expect_switched_without_loss
 }
 
 test_unusual_http_requests_are_answered_as_by_the_last_release() {
