@@ -45,9 +45,9 @@ hold_backup() {
 	wait_until 20 test -e "$WORK/is-held"
 }
 
-# hold_restore COMMAND...: the backup comes from $WORK/backup. Without a temporary folder, its items are stored as they come.
+# hold_restore COMMAND...: the backup comes from $WORK/backup. Unless SPOOL names a temporary folder, its items are stored as they come.
 hold_restore() {
-	(held_pipe <"$WORK/backup" | TMPDIR=$WORK/none "$@" restore -) >"$WORK/held.log" 2>&1 &
+	(held_pipe <"$WORK/backup" | TMPDIR=${SPOOL:-$WORK/none} "$@" restore -) >"$WORK/held.log" 2>&1 &
 	HELD=$!
 	wait_until 20 test -e "$WORK/is-held"
 }

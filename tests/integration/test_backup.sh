@@ -328,6 +328,38 @@ test_a_loss_during_a_backup_or_a_restore_is_an_error() {
 	expect_outcome 0 'earlier loss.*is complete' item a backup "$WORK/backup"
 }
 
+# expect_held_to_check_room COUNT: the held restore checks the room, and stores so many items.
+expect_held_to_check_room() {
+	expect_held_to_end 0 "complete: $1 items stored"
+	! grep -E 'not (checked|confirmed)' "$WORK/held.log" || fail "the restore has not checked the room"
+}
+
+test_the_room_is_checked_although_the_leader_hangs() {
+	local leader asked
+	production_form
+	numbered_items 3000 | item a import 2>"$WORK/output"
+	item a backup "$WORK/backup" >"$WORK/output" 2>&1
+	item a flush >"$WORK/output" 2>&1
+	leader=$(leader_at a)
+	asked=$(printf '%s\n' a b | grep -vx -m 1 "$leader")
+	SPOOL=/var/tmp hold_restore item "$asked"
+	node_signal "$leader" STOP
+	expect_held_to_check_room 3000
+	node_kill "$leader"
+}
+
+# The items fit only into the reserves, so the question for room and the notice must both reach another member.
+test_a_full_store_is_restored_although_the_asked_port_closes() {
+	production_form --set storage.memory=48M
+	numbered_items 90000 >"$WORK/items"
+	expect_outcome 5 'memory is full' item a import <"$WORK/items"
+	item a backup "$WORK/backup" >"$WORK/output" 2>&1
+	item a flush >"$WORK/output"
+	SPOOL=/var/tmp hold_restore item a
+	in_net a nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }; add rule inet wall in iif data tcp dport 7781 reject'
+	expect_held_to_check_room "$(grep -c '^{"key"' "$WORK/backup")"
+}
+
 test_a_cache_that_loses_a_node_makes_no_backup() {
 	production_form --set cluster.copies=1 --set storage.snapshot=none --set storage.mode=cache
 	numbered_items 3000 | item a import 2>"$WORK/output"

@@ -63,18 +63,32 @@ void admin_retry_init(struct admin_retry *retry, struct ctl *ctl, const json_t *
 	}
 }
 
+void admin_retry_copy(struct admin_retry *retry, struct ctl *ctl, const struct admin_retry *other)
+{
+	*retry = *other;
+	retry->ctl = ctl;
+	for (uint32_t i = 0; i < retry->member_count; i++)
+		retry->members[i].link = NULL;
+}
+
 void admin_retry_fini(struct admin_retry *retry)
 {
 	for (uint32_t i = 0; i < retry->member_count; i++)
 		admin_link_destroy(retry->members[i].link);
 }
 
-json_t *admin_retry_ask(struct admin_retry *retry, uint32_t index, const char *path)
+static json_t *ask_member(struct admin_retry *retry, uint32_t index, const char *path,
+			  const json_t *request)
 {
 	struct admin_member *member = &retry->members[index];
 
-	return admin_link_get(&member->link, retry->ctl,
-			      index > 0 ? member->address : retry->ctl->admin, path);
+	return admin_link_ask(&member->link, retry->ctl,
+			      index > 0 ? member->address : retry->ctl->admin, path, request);
+}
+
+json_t *admin_retry_ask(struct admin_retry *retry, uint32_t index, const char *path)
+{
+	return ask_member(retry, index, path, NULL);
 }
 
 static bool is_serving_member(struct admin_retry *retry)
@@ -108,4 +122,25 @@ enum ctl_exit admin_retry_get(struct admin_retry *retry, const char *path, json_
 		admin_retry_turn(retry);
 	}
 	return CTL_OK;
+}
+
+bool admin_retry_is_unavailable(const struct admin_retry *retry)
+{
+	return admin_link_is_unavailable(retry->members[retry->turn].link);
+}
+
+json_t *admin_retry_post(struct admin_retry *retry, const char *path, const json_t *request,
+			 uint32_t patience_ms)
+{
+	const uint64_t end_ms = command_steady_ms() + patience_ms;
+	json_t *reply = ask_member(retry, retry->turn, path, request);
+
+	while (admin_retry_is_unavailable(retry) && !transfer_is_interrupted()) {
+		retry->ctl->pause(retry->ctl, PAUSE_MS);
+		admin_retry_turn(retry);
+		reply = ask_member(retry, retry->turn, path, request);
+		if (command_steady_ms() >= end_ms)
+			break;
+	}
+	return reply;
 }

@@ -31,13 +31,25 @@ struct admin_retry {
 /* 'cluster', 'nodes' and 'overview' are what ctl->admin has answered to the routes of these names. Only addresses with its scheme are used. */
 void admin_retry_init(struct admin_retry *retry, struct ctl *ctl, const json_t *cluster,
 		      const json_t *nodes, const json_t *overview);
+
+/* Gives 'retry' the addresses of 'other' and connections of its own, for use by another thread. */
+void admin_retry_copy(struct admin_retry *retry, struct ctl *ctl, const struct admin_retry *other);
 void admin_retry_fini(struct admin_retry *retry);
 
-/* Asks one of the members once, as admin_link_get() does. */
+/* Asks one of the members once, as admin_link_ask() does. */
 json_t *admin_retry_ask(struct admin_retry *retry, uint32_t index, const char *path);
 
 /* Like admin_get(), but it fails only after ADMIN_RETRY_MS, or when a transfer is interrupted. */
 enum ctl_exit admin_retry_get(struct admin_retry *retry, const char *path, json_t **reply);
+
+/* POSTs a request that is safe to repeat, and prints nothing. Returns the reply, or NULL.
+ * If the member is unavailable, the request is repeated at least once, and until 'patience_ms' is over.
+ */
+json_t *admin_retry_post(struct admin_retry *retry, const char *path, const json_t *request,
+			 uint32_t patience_ms);
+
+/* Returns whether admin_retry_post() has failed for another reason than a refusal. */
+bool admin_retry_is_unavailable(const struct admin_retry *retry);
 
 /* Turns to the next address at which a member of the same cluster serves, or else back to ctl->admin. */
 void admin_retry_turn(struct admin_retry *retry);

@@ -5,8 +5,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "controlplane/ctl/admin_client.h"
-#include "controlplane/ctl/bulk/admin_retry.h"
 #include "controlplane/ctl/text/json_path.h"
 #include "controlplane/ctl/bulk/transfer.h"
 #include "dataplane/wire/wire_partition.h"
@@ -14,7 +12,7 @@
 #include "storage/large_value.h"
 
 #define PAUSE_MS 250u
-/* A member that has started, or frees flushed items, announces its room within this time. */
+/* A member that frees flushed items announces its room within this time. */
 #define ANNOUNCE_MS 3000u
 /* With numbers below this, a request for 4,096 partitions fits the smallest limit of a body. */
 #define UNITS_END 1000000
@@ -85,25 +83,24 @@ static json_t *amounts_json(const int64_t *amounts, uint32_t count, int64_t scal
 }
 
 /* Returns the answer, or NULL. */
-static json_t *ask_for_room(const struct room_check *check, struct ctl *ctl, bool may_move)
+static json_t *ask_for_room(const struct room_check *check, struct admin_retry *retry,
+			    bool may_move)
 {
 	json_t *request =
 		json_pack("{sb so so}", "move", may_move, "bytes",
 			  amounts_json(check->bytes, check->partition_count, ROOM_CHECK_SCALE),
 			  "entries", amounts_json(check->entries, check->partition_count, 1));
-	const uint64_t end_ms = command_steady_ms() + ANNOUNCE_MS;
-	json_t *answer = NULL;
+	json_t *answer = request ? admin_retry_post(retry, "/v1/cluster/restore-room", request,
+						    ADMIN_RETRY_MS)
+				 : NULL;
 
-	while (admin_post_quietly(ctl, "/v1/cluster/restore-room", request, &answer) == CTL_ERROR &&
-	       command_steady_ms() < end_ms)
-		ctl->pause(ctl, PAUSE_MS);
 	json_decref(request);
 	return answer;
 }
 
-enum room_verdict room_check_glance(const struct room_check *check, struct ctl *ctl)
+enum room_verdict room_check_glance(const struct room_check *check, struct admin_retry *retry)
 {
-	json_t *answer = ask_for_room(check, ctl, false);
+	json_t *answer = ask_for_room(check, retry, false);
 	enum room_verdict verdict = json_is_true_at(answer, "tight") ? ROOM_LACKS : ROOM_SUFFICES;
 
 	if (!answer)
@@ -113,12 +110,14 @@ enum room_verdict room_check_glance(const struct room_check *check, struct ctl *
 }
 
 /* Asks again for as long as moves end, or the full member gains room. */
-static json_t *await_answer(const struct room_check *check, struct ctl *ctl, bool may_move)
+static json_t *await_answer(const struct room_check *check, struct admin_retry *retry,
+			    bool may_move)
 {
+	struct ctl *ctl = retry->ctl;
 	uint64_t least_moves = UINT64_MAX, most_free = 0, progress_ms = command_steady_ms();
 
 	for (;; ctl->pause(ctl, PAUSE_MS)) {
-		json_t *answer = ask_for_room(check, ctl, may_move);
+		json_t *answer = ask_for_room(check, retry, may_move);
 		const uint64_t moves = json_integer_at(answer, "moves_left");
 		const uint64_t free_bytes = json_integer_at(answer, "full_node.free_bytes");
 		const bool is_full = json_is_object(json_value_at(answer, "full_node"));
@@ -138,31 +137,33 @@ static json_t *await_answer(const struct room_check *check, struct ctl *ctl, boo
 }
 
 /* The cluster has refused a request with moves. A question without them shows why. */
-static enum room_verdict judge_refusal(const struct room_check *check, struct ctl *ctl)
+static enum room_verdict judge_refusal(const struct room_check *check, struct admin_retry *retry)
 {
-	json_t *answer = ask_for_room(check, ctl, false);
+	json_t *answer = ask_for_room(check, retry, false);
 	const bool needs_moves = json_is_true_at(answer, "needs_moves");
 
 	json_decref(answer);
 	if (!needs_moves)
 		return ROOM_UNCHECKED;
-	command_fail(ctl, CTL_OK,
+	command_fail(retry->ctl, CTL_OK,
 		     "the items fit only if partitions move first: run this command as a user with "
 		     "the right admin");
 	return ROOM_LACKS;
 }
 
-enum room_verdict room_check_judge(const struct room_check *check, struct ctl *ctl, bool may_move)
+enum room_verdict room_check_judge(const struct room_check *check, struct admin_retry *retry,
+				   bool may_move)
 {
-	json_t *answer = await_answer(check, ctl, may_move);
+	struct ctl *ctl = retry->ctl;
+	json_t *answer = await_answer(check, retry, may_move);
 	const json_t *node = json_value_at(answer, "full_node");
 	const bool evicts = json_is_true_at(node, "evicts");
 	enum room_verdict verdict = answer && json_integer_at(answer, "moves_left") == 0
 					    ? ROOM_SUFFICES
 					    : ROOM_UNCHECKED;
 
-	if (!answer && may_move)
-		return judge_refusal(check, ctl);
+	if (!answer && may_move && !admin_retry_is_unavailable(retry))
+		return judge_refusal(check, retry);
 	if (!may_move && json_is_true_at(answer, "needs_moves"))
 		command_fail(
 			ctl, CTL_OK,

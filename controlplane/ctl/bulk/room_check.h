@@ -5,7 +5,7 @@
 #ifndef CONTROLPLANE_CTL_ROOM_CHECK_H
 #define CONTROLPLANE_CTL_ROOM_CHECK_H
 
-#include "controlplane/ctl/command.h"
+#include "controlplane/ctl/bulk/admin_retry.h"
 #include "controlplane/ctl/bulk/item_line.h"
 #include "storage/memory/item.h"
 
@@ -40,12 +40,13 @@ enum room_verdict {
 
 #define ROOM_TEXT_UNCHECKED "the cluster has not confirmed that the items fit"
 
-/* Asks once, and prints nothing. It also returns ROOM_LACKS if the room is only tight. */
-enum room_verdict room_check_glance(const struct room_check *check, struct ctl *ctl);
+/* Moves no partition, and prints nothing. It also returns ROOM_LACKS if the room is only tight. */
+enum room_verdict room_check_glance(const struct room_check *check, struct admin_retry *retry);
 
 /* With 'may_move', partitions first move to where they will fit. The last two verdicts come
- * after a line to ctl->err.
+ * after a line to retry->ctl->err.
  */
-enum room_verdict room_check_judge(const struct room_check *check, struct ctl *ctl, bool may_move);
+enum room_verdict room_check_judge(const struct room_check *check, struct admin_retry *retry,
+				   bool may_move);
 
 #endif

@@ -9,7 +9,6 @@
 #include <sys/param.h>
 
 #include "controlplane/placement/restore_notice.h"
-#include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/data_client.h"
 #include "controlplane/util/printable.h"
 #include "dataplane/client/client_segment.h"
@@ -139,15 +138,18 @@ static bool may_pass(enum godwit_status status)
 static void give_notice(struct transfer *transfer)
 {
 	const uint64_t asked_ms = command_steady_ms();
-	enum ctl_exit code;
+	uint64_t answered_ms;
+	bool is_taken;
 
 	if (!transfer->is_restore || asked_ms < transfer->notice_due_ms)
 		return;
-	code = admin_notify(transfer->ctl, "/v1/cluster/restore-notice");
-	transfer->notice_due_ms = command_steady_ms() + NOTICE_MS;
-	if (code != CTL_OK)
+	is_taken = transfer->notify(transfer->retry);
+	answered_ms = command_steady_ms();
+	transfer->stalled_ms += answered_ms - asked_ms;
+	transfer->notice_due_ms = answered_ms + NOTICE_MS;
+	if (!is_taken)
 		return;
-	if (asked_ms >= transfer->notice_ends_ms)
+	if (answered_ms >= transfer->notice_ends_ms)
 		transfer->notice_known_ms = transfer->notice_due_ms;
 	transfer->notice_ends_ms = asked_ms + RESTORE_NOTICE_MS;
 }

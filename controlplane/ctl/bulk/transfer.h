@@ -23,11 +23,17 @@ struct transfer_job {
 	void (*take)(void *context, size_t i, const struct godwit_result *result);
 };
 
+struct admin_retry;
+
 struct transfer {
 	/* The caller may set it: attempts count only when no operation has ended for so long. */
 	uint32_t patience_ms;
-	/* The caller may set it: ctl->admin is given notice while jobs run (restore_notice.h). */
+	/* The caller may set it: notify(retry) is then called while jobs run, and returns whether the
+	 * cluster has taken the notice (restore_notice.h).
+	 */
 	bool is_restore;
+	bool (*notify)(struct admin_retry *retry);
+	struct admin_retry *retry;
 
 	uint64_t took_ms; /* the last slice */
 	uint64_t now_ms;  /* unix; when it was made, for describe(), or answered, for take() */

@@ -290,13 +290,13 @@ static enum ctl_exit prepare(struct restore *restore, enum room_verdict *verdict
 		if (code != CTL_OK)
 			return code == CTL_NO && restore->sections.spool ? CTL_OK : CTL_ERROR;
 		restore->item_count = whole.items;
-		*verdict = room_check_glance(&restore->room, ctl);
+		*verdict = room_check_glance(&restore->room, &restore->link.watch.retry);
 		if (*verdict != ROOM_LACKS)
 			return CTL_OK;
 	}
 	if ((is_read_once || has_items(restore)) && measure_growth(restore) != CTL_OK)
 		return CTL_ERROR;
-	*verdict = room_check_judge(&restore->room, ctl, true);
+	*verdict = room_check_judge(&restore->room, &restore->link.watch.retry, true);
 	return *verdict == ROOM_LACKS ? CTL_ERROR : CTL_OK;
 }
 

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "controlplane/ctl/bulk/admin_retry.h"
 #include "controlplane/ctl/data_client.h"
 #include "storage/base/thread_start.h"
 
@@ -15,6 +16,7 @@
 struct section {
 	/* The login of a further section's client belongs to this copy of the options. */
 	struct ctl ctl;
+	struct admin_retry retry;
 	struct transfer *transfer;
 	struct backup backup;
 	struct import_job job;
@@ -73,6 +75,10 @@ static bool open_client(struct section *section, const struct transfer *first)
 		return false;
 	section->transfer->patience_ms = first->patience_ms;
 	section->transfer->is_restore = first->is_restore;
+	section->transfer->notify = first->notify;
+	section->transfer->retry = &section->retry;
+	if (first->is_restore)
+		admin_retry_copy(&section->retry, &section->ctl, first->retry);
 	return true;
 }
 
@@ -135,6 +141,7 @@ enum ctl_exit restore_sections_run(const struct restore_sections *sections,
 		item_reader_destroy(all[i].job.reader);
 		if (i > 0)
 			transfer_destroy(all[i].transfer);
+		admin_retry_fini(&all[i].retry);
 		data_client_forget_login(&all[i].ctl);
 	}
 	return has_failed ? CTL_ERROR : CTL_OK;

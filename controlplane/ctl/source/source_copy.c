@@ -430,7 +430,7 @@ static enum room_verdict estimate_room(struct copy *copy, uint64_t copies)
 		bytes += (double)source->used_bytes * GROWTH_MAX;
 	}
 	room_check_spread(&copy->room, bytes * factor, (double)copy->key_count * factor);
-	return room_check_glance(&copy->room, copy->ctl);
+	return room_check_glance(&copy->room, &copy->link.watch.retry);
 }
 
 /* A full store would refuse its clients' new keys too, so nothing is written unless all fits. */
@@ -445,10 +445,10 @@ static enum ctl_exit ensure_room(struct copy *copy)
 			return CTL_ERROR;
 		copy->is_measuring = false;
 		key_set_forget_sources(&copy->keys);
-		verdict = room_check_glance(&copy->room, copy->ctl);
+		verdict = room_check_glance(&copy->room, &copy->link.watch.retry);
 	}
 	if (verdict == ROOM_LACKS) {
-		verdict = room_check_judge(&copy->room, copy->ctl, true);
+		verdict = room_check_judge(&copy->room, &copy->link.watch.retry, true);
 		/* That verdict counts on the reserves, which the nodes open for a restore. */
 		copy->link.transfer->is_restore = verdict == ROOM_SUFFICES;
 	}
@@ -489,7 +489,7 @@ static enum ctl_exit check_items(struct copy *copy)
 
 	if (code != CTL_OK || !copy->link.transfer)
 		return code;
-	verdict = room_check_judge(&copy->room, copy->ctl, false);
+	verdict = room_check_judge(&copy->room, &copy->link.watch.retry, false);
 	if (verdict == ROOM_UNCHECKED)
 		command_fail(copy->ctl, CTL_OK, "warning: " ROOM_TEXT_UNCHECKED);
 	copy->report.lacks_room = verdict == ROOM_LACKS || verdict == ROOM_NEEDS_EVICTIONS;
