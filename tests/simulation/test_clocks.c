@@ -207,8 +207,7 @@ SCENE(one_of_two_clocks_jumps, WITH_SESSIONS, .copies = 1, .node_count = 2)
 	step_each_clock(sim, HOUR_MS, 1, 3);
 }
 
-SCENE(a_jump_ends_no_item_without_fencing, WITH_SESSIONS, .copies = 1, .node_count = 3,
-      .is_unfenced = true)
+static void jump_before_late_answers(struct sim *sim)
 {
 	CU_ASSERT_FALSE(sim->history.is_evicting);
 	sim_run_for(sim, SECOND_US, NULL);
@@ -219,6 +218,17 @@ SCENE(a_jump_ends_no_item_without_fencing, WITH_SESSIONS, .copies = 1, .node_cou
 	sim->servers[0].node->options.clock.jumped_ms += HOUR_MS;
 	sim_run_for(sim, 3 * SECOND_US, NULL);
 	CU_ASSERT(cluster_clock(cluster_at(sim, 0))->stray.ahead_ms > 0);
+}
+
+SCENE(a_jump_ends_no_item_before_its_correction, WITH_SESSIONS, .copies = 2, .node_count = 3)
+{
+	jump_before_late_answers(sim);
+}
+
+SCENE(a_jump_ends_no_item_without_fencing, WITH_SESSIONS, .copies = 1, .node_count = 3,
+      .is_unfenced = true)
+{
+	jump_before_late_answers(sim);
 }
 
 SCENE(small_steps_do_not_add_up, WITH_SESSIONS, .copies = 2, .node_count = 3)
@@ -366,6 +376,7 @@ int main(void)
 		UNIT_TEST(datagrams_from_before_a_blackout_set_no_clock),
 		UNIT_TEST(a_clock_that_jumps_ends_no_item),
 		UNIT_TEST(one_of_two_clocks_jumps),
+		UNIT_TEST(a_jump_ends_no_item_before_its_correction),
 		UNIT_TEST(a_jump_ends_no_item_without_fencing),
 		UNIT_TEST(small_steps_do_not_add_up),
 		UNIT_TEST(jumps_of_the_voters_expire_no_member_early),

@@ -304,6 +304,14 @@ SCENE(senders_fall_back_in_a_slower_tunnel, .copies = 2)
 	CU_ASSERT(is_only_problem(sim, "node-2 loses full-size frames"));
 }
 
+/* The link's traffic could fill a queue this long, so the delay is put down to congestion. */
+SCENE(senders_fall_back_behind_a_queue, .copies = 2)
+{
+	sim->servers[2].sickness = (struct sim_sickness){ .size_max = 1300, .queued_us = 50000 };
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT(sim->servers[0].node->dataplane.node.shared->has_fallen_back);
+}
+
 SCENE(an_hour_of_slight_loss_changes_nothing, .copies = 2)
 {
 	sim->servers[2].sickness =
@@ -1036,6 +1044,7 @@ int main(void)
 		UNIT_TEST(a_lost_series_holds_no_stream_up),
 		UNIT_TEST(senders_try_full_frames_again),
 		UNIT_TEST(senders_fall_back_in_a_slower_tunnel),
+		UNIT_TEST(senders_fall_back_behind_a_queue),
 		UNIT_TEST(an_hour_of_slight_loss_changes_nothing),
 		UNIT_TEST(an_hour_of_full_links_changes_nothing),
 		UNIT_TEST(a_few_losses_in_a_row_begin_no_new_copy),

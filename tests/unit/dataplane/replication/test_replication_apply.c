@@ -21,6 +21,26 @@ static void a_copy_equals_its_owner_at_every_version(void)
 	pair_end(pair);
 }
 
+/* The item has expired by the replica's clock alone, for two rounds of the sweep. */
+static void a_copy_keeps_what_has_expired_by_its_own_clock(void)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
+	struct shard_batch batch;
+	struct fixture_key key;
+
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		open_copy(pair, p);
+	fixture_batch_one(&pair->owner, &batch, &key, 0);
+	fixture_batch_put(&pair->owner, &batch, 0, 0, 1, pair->owner.now_ms + 3 * EXPIRY_ROUND_MS);
+	settle(pair);
+	pair->other.now_ms += 3 * EXPIRY_ROUND_MS;
+	for (uint32_t ms = 0; ms < 2 * EXPIRY_ROUND_MS; ms++)
+		pass_time(pair, 1);
+	CU_ASSERT_PTR_NOT_NULL(fixture_get(&pair->owner, 0));
+	compare(pair);
+	pair_end(pair);
+}
+
 /* Whether the first COPY of a new stream gets an answer. */
 static bool is_answered(struct pair *pair, struct copy_instance instance, uint16_t port)
 {
@@ -740,6 +760,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_copy_equals_its_owner_at_every_version),
+		UNIT_TEST(a_copy_keeps_what_has_expired_by_its_own_clock),
 		UNIT_TEST(a_stream_without_copies_gives_its_place_to_another),
 		UNIT_TEST(the_places_of_nodes_whose_copies_have_ended_serve_new_nodes),
 		UNIT_TEST(the_answers_of_a_worker_are_divided_among_its_own_partitions),
