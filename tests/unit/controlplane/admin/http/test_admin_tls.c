@@ -48,6 +48,14 @@ static void a_prober_passes_a_storm_without_the_control_thread(void)
 	SSL *prober;
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(tls);
+	/* A storm leaves a client 200 ms, and an emulator needs longer for a first handshake. */
+	prober = tls_fixture_client(&fixture, PEM_ANN, connect_to(tls, ""));
+	CU_ASSERT_EQUAL_FATAL(SSL_do_handshake(prober), 1);
+	while (adopted == 0 && admin_tls_errors(tls) == 0)
+		event_base_loop(base, EVLOOP_ONCE);
+	SSL_free(prober);
+	CU_ASSERT_EQUAL(adopted, 1);
+	adopted = 0;
 	for (uint32_t i = 0; i < STALLED_COUNT; i++)
 		stalled[i] = connect_to(tls, "\x16");
 	admin_tls_note_prober(tls, FRONT_CLIENT_UNIX);
