@@ -118,8 +118,20 @@ static uint32_t evacuate_slots(struct shard *shard, uint32_t work_max)
 	return work;
 }
 
+static bool is_all_evictable(const struct shard *shard)
+{
+	for (uint32_t i = 0; i < shard->owned_count; i++) {
+		if (partition_is_resting(shard->partitions[i]))
+			return false;
+	}
+	return true;
+}
+
 static __attribute__((noinline)) void review_sizes(struct shard *shard)
 {
+	/* This looks at each partition, so it is done only once a second. */
+	if (shard->policy == EVICTION_ON && shard->now_ms / 1000 != shard->reviewed_ms / 1000)
+		index_note_evictable(shard->index, is_all_evictable(shard));
 	shard->reviewed_ms = shard->now_ms;
 	index_review(shard->index, shard->now_ms, slot_space_grown_bytes(&shard->slots));
 	if (shard->evacuating == 0 && slot_space_change_half(&shard->slots))

@@ -39,6 +39,12 @@
 #define SHRINK_SPARE_SHARE 16u
 /* A cache stops evicting for a table when so many housekeeping calls have brought no slab. It then leaves out as many attempts. */
 #define VAIN_CALLS_MAX 4096u
+/* A cache evicts for a table only if that takes at most so many 24ths of its slabs, because the rest
+ * may hold replicas, which it cannot evict. A larger table for the smallest items takes more, so a
+ * cache that can evict all its items keeps only some slabs for writes.
+ */
+#define DEBT_SHARE 16u
+#define DEBT_SHARE_ALL_EVICTABLE 21u
 
 /* An announced size leaves out the expiry, which can put a small item into the next class of blocks. */
 #define UNANNOUNCED_ITEM_BYTES 8u
@@ -93,6 +99,7 @@ struct index {
 	/* Between the owner and the housekeeper. */
 	_Alignas(64) uint32_t wanted; /* entries; set by the owner, cleared when built */
 	bool is_urgent;               /* set by the owner: it may exceed the node's limit */
+	bool is_all_evictable;        /* set by the owner: see index_note_evictable() */
 	uint64_t margin_wanted;       /* set with a smaller 'wanted': see margin_to_destroy() */
 	struct generation *built;     /* set by the housekeeper, taken by the owner */
 	struct generation *unused;    /* a stack: pushed by the owner, emptied by the housekeeper */
@@ -1152,6 +1159,11 @@ static void review_built(struct index *index, struct generation *built, uint64_t
 	}
 }
 
+void index_note_evictable(struct index *index, bool is_all_evictable)
+{
+	__atomic_store_n(&index->is_all_evictable, is_all_evictable, __ATOMIC_RELAXED);
+}
+
 /* The pool also counts the items of shelves and uploads, which may get entries at any time. */
 void index_review(struct index *index, uint64_t now_ms, uint64_t slot_bytes)
 {
@@ -1264,9 +1276,10 @@ static bool forget_if_needless(struct index *index)
 }
 
 /* A full cache gets the memory for a table as a debt, which the shards pay by eviction. Slabs in
- * reserved huge pages cannot be set aside. Returns whether it has borrowed.
+ * reserved huge pages cannot be set aside. The debt takes at most 'share_max' 24ths of the slabs.
+ * Returns whether it has borrowed.
  */
-static bool borrow_by_eviction(struct index *index, uint64_t bytes)
+static bool borrow_by_eviction(struct index *index, uint64_t bytes, uint64_t share_max)
 {
 	struct item_memory_stats memory;
 
@@ -1276,7 +1289,7 @@ static bool borrow_by_eviction(struct index *index, uint64_t bytes)
 		return false;
 	index->vain_calls = 0;
 	item_memory_stats(index->memory, &memory);
-	if (memory.huge_pages || bytes / ITEM_SLAB_SIZE > memory.slab_count / 3 * 2)
+	if (memory.huge_pages || bytes / ITEM_SLAB_SIZE > memory.slab_count * share_max / 24)
 		return false;
 	item_memory_borrow_anyway(index->memory, bytes);
 	return true;
@@ -1312,7 +1325,7 @@ static bool begin_smaller(struct index *index, uint32_t capacity)
 								     SHRINK_SPARE_SHARE;
 	const bool is_lent = has_room && item_memory_borrow(index->memory, bytes);
 
-	if (!is_lent && !borrow_by_eviction(index, bytes))
+	if (!is_lent && !borrow_by_eviction(index, bytes, DEBT_SHARE))
 		return false;
 	index->margin_borrowed = index->margin_wanted;
 	index->returning_bytes = is_lent ? beyond : 0;
@@ -1338,6 +1351,9 @@ static bool begin_larger(struct index *index, uint32_t wanted)
 {
 	const uint32_t present = (uint32_t)index_capacity(index), twice = present * 2 + 1;
 	const bool is_limited_cache = index->owner_evicts && index->budget.shared_bytes != 0;
+	const uint64_t debt_share = __atomic_load_n(&index->is_all_evictable, __ATOMIC_RELAXED)
+					      ? DEBT_SHARE_ALL_EVICTABLE
+					      : DEBT_SHARE;
 	uint32_t capacity;
 
 	/* The memory that a cache has gained by shrinking is free at first, but is meant for items. */
@@ -1349,7 +1365,8 @@ static bool begin_larger(struct index *index, uint32_t wanted)
 	if (capacity == 0 && (!is_limited_cache || index_entries(index) < present / 32 * 27 ||
 			      !index_plan_is_worth_evicting(reachable_budget(index),
 							    mean_item_size(index), present) ||
-			      !borrow_by_eviction(index, index_table_bytes_to_build(twice))))
+			      !borrow_by_eviction(index, index_table_bytes_to_build(twice),
+						  debt_share)))
 		return false;
 	begin_table(index, capacity ?: twice, capacity == 0);
 	return true;

@@ -151,6 +151,9 @@ void index_reclaimed(struct index *index, void *object, uint32_t argument);
  */
 void index_grow_when_due(struct index *index);
 
+/* Tells a cache's index whether all its items can be evicted, so that more may go for a larger table (owner). */
+void index_note_evictable(struct index *index, bool is_all_evictable);
+
 /* Asks for a smaller table when index_shrink.h says so, and publishes it when it is built (owner).
  * The caller holds no position of a lookup, because that could lie outside the smaller table. Its
  * slots take 'slot_bytes'.

@@ -14,6 +14,7 @@
 #define PARTITIONS 64u
 #define NO_TAG PARTITIONS
 #define SEASONS 6u
+#define LIMIT_MIB 16u
 /* A turn stands for a millisecond. */
 #define WRITES_PER_TURN 64u
 #define LASTING_ONE_IN 499u
@@ -28,6 +29,7 @@ struct keys {
 
 static struct unit_node node;
 static uint64_t now_ms, write_count;
+static uint64_t limit_mib = LIMIT_MIB;
 
 static uint64_t setting(const char *name, uint64_t usual)
 {
@@ -38,7 +40,7 @@ static uint64_t setting(const char *name, uint64_t usual)
 
 static uint64_t limit_bytes(void)
 {
-	return setting("AGEING_MIB", 16) << 20;
+	return setting("AGEING_MIB", limit_mib) << 20;
 }
 
 static void start_node(uint32_t workers, bool is_cache)
@@ -316,6 +318,34 @@ static void a_cache_forgets_its_large_items(void)
 	compare_hits(1, 3, NO_TAG, 32);
 }
 
+/* Under this limit, building the table that a new node has takes over two thirds of the slabs. */
+static void a_cache_makes_room_for_the_table_of_its_smallest_items(void)
+{
+	limit_mib = 6;
+	compare_hits(1, 3, NO_TAG, 8);
+	limit_mib = LIMIT_MIB;
+}
+
+/* Replicas rest like this partition. */
+static void a_cache_that_cannot_evict_all_builds_that_table_later(void)
+{
+	const struct keys large = { .tag = NO_TAG, .value_size = 1000 };
+	const struct keys small = { .job = 1, .tag = NO_TAG, .value_size = 8 };
+	uint64_t random = 1, capacity;
+
+	limit_mib = 6;
+	start_node(1, true);
+	use_cache(&large, &random, 3);
+	partition_rest(shard_partition(node.cores[0]->shard, 0), true);
+	use_cache(&small, &random, 6);
+	capacity = index_capacity(node.cores[0]->shard->index);
+	partition_rest(shard_partition(node.cores[0]->shard, 0), false);
+	use_cache(&small, &random, 6);
+	CU_ASSERT(index_capacity(node.cores[0]->shard->index) > capacity);
+	unit_node_destroy(&node);
+	limit_mib = LIMIT_MIB;
+}
+
 static void a_worker_with_all_writes_gets_the_memory(void)
 {
 	compare_hits(4, 3, 5, 1000);
@@ -330,6 +360,8 @@ int main(void)
 		UNIT_TEST(a_store_is_not_full_of_sparse_slabs),
 		UNIT_TEST(a_cache_forgets_its_small_items),
 		UNIT_TEST(a_cache_forgets_its_large_items),
+		UNIT_TEST(a_cache_makes_room_for_the_table_of_its_smallest_items),
+		UNIT_TEST(a_cache_that_cannot_evict_all_builds_that_table_later),
 		UNIT_TEST(a_worker_with_all_writes_gets_the_memory),
 		{ NULL, NULL },
 	};
