@@ -15,6 +15,11 @@
 #define NO_TAG PARTITIONS
 #define SEASONS 6u
 #define LIMIT_MIB 16u
+/* With this limit and value size, building the best table takes over two thirds of the slabs.
+ * A table takes more memory on a machine with longer cache lines.
+ */
+#define TIGHT_LIMIT_MIB (RTE_CACHE_LINE_SIZE > 64 ? 8u : 6u)
+#define TIGHT_VALUE_SIZE (RTE_CACHE_LINE_SIZE > 64 ? 32u : 8u)
 /* A turn stands for a millisecond. */
 #define WRITES_PER_TURN 64u
 #define LASTING_ONE_IN 499u
@@ -318,11 +323,10 @@ static void a_cache_forgets_its_large_items(void)
 	compare_hits(1, 3, NO_TAG, 32);
 }
 
-/* Under this limit, building the table that a new node has takes over two thirds of the slabs. */
 static void a_cache_makes_room_for_the_table_of_its_smallest_items(void)
 {
-	limit_mib = 6;
-	compare_hits(1, 3, NO_TAG, 8);
+	limit_mib = TIGHT_LIMIT_MIB;
+	compare_hits(1, 3, NO_TAG, TIGHT_VALUE_SIZE);
 	limit_mib = LIMIT_MIB;
 }
 
@@ -330,10 +334,10 @@ static void a_cache_makes_room_for_the_table_of_its_smallest_items(void)
 static void a_cache_that_cannot_evict_all_builds_that_table_later(void)
 {
 	const struct keys large = { .tag = NO_TAG, .value_size = 1000 };
-	const struct keys small = { .job = 1, .tag = NO_TAG, .value_size = 8 };
+	const struct keys small = { .job = 1, .tag = NO_TAG, .value_size = TIGHT_VALUE_SIZE };
 	uint64_t random = 1, capacity;
 
-	limit_mib = 6;
+	limit_mib = TIGHT_LIMIT_MIB;
 	start_node(1, true);
 	use_cache(&large, &random, 3);
 	partition_rest(shard_partition(node.cores[0]->shard, 0), true);
