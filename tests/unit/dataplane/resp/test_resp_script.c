@@ -2,10 +2,23 @@
 /* Scripts: what they can do, who may run them, and each of their limits. */
 #include <lua.h>
 #include <openssl/evp.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "tests/unit/dataplane/resp/resp_story.h"
 
 #define WRITE "redis.call('set', KEYS[1], 'new') "
+
+static bool is_cpu_time_still;
+
+/* This replaces the C library's function, so that a slow machine need not meet the time limit. */
+int clock_gettime(clockid_t id, struct timespec *time)
+{
+	if (id != CLOCK_THREAD_CPUTIME_ID || !is_cpu_time_still)
+		return (int)syscall(SYS_clock_gettime, id, time);
+	*time = (struct timespec){ .tv_sec = 1 };
+	return 0;
+}
 
 /* Runs a script that writes first. It must fail with this error, and write nothing. */
 static void check_stopped(struct story *story, const char *script, const char *error)
@@ -44,9 +57,11 @@ static void instructions_are_limited(void)
 {
 	struct story *story = begin(1, 1);
 
+	is_cpu_time_still = true;
 	check(story, "EVAL 'for i = 1, 9000 do end return 1' 0\n", ":1 ");
 	check_stopped(story, "for i = 1, 11000 do end", "-ERR ~more than 10000 instructions ");
 	CU_ASSERT_EQUAL(story->front.counters->values[RESP_COUNT_SCRIPTS_STOPPED], 1);
+	is_cpu_time_still = false;
 	end(story);
 }
 
