@@ -33,7 +33,7 @@ expect_logins() {
 	done
 	expect_match "a write of web to another key" "$(as_web b set other 1)" NOPERM
 	expect_equal "exit code of a client in clear" "$(code_of item a --clear-data get session:100)" 5
-	expect_match "HTTPS without a user" "$(in_net a curl -s --noproxy '*' --cacert "$GODWIT_CA_FILE" https://127.0.0.1:7781/v1/status)" '"code": 401'
+	expect_match "HTTPS without a user" "$(in_net a curl -s --cacert "$GODWIT_CA_FILE" https://127.0.0.1:7781/v1/status)" '"code": 401'
 }
 
 test_the_cluster_is_that_of_the_manual() {
@@ -173,6 +173,10 @@ test_the_check_names_certificates_that_clients_refuse() {
 	expect_refused_certificate "$WORK/other" 'c: its certificate comes from another CA'
 	cat "$WORK"/{secrets,other}/ca.pem >"$WORK/both.pem"
 	GODWIT_CA_FILE=$WORK/both.pem wait_until 10 eval "ctl a cluster check | grep -x 'all is well'"
+}
+
+test_the_page_makes_the_changes_of_the_tests() {
+	expect_equal "the page's sed" "$(grep -oP "sudo sed -i '\K[^']*" "$TOP/docs/production.md")" "$PRODUCTION_CHANGES"
 }
 
 run_tests
