@@ -1,22 +1,27 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # `make verify`, `make check`, and their stages with sanitizers. Included by scripts/targets.mk.
-.PHONY: outdate-objects check check-docs check-tests check-quick check-clang check-units check-threads check-integration sanitized-units threaded-units
+.PHONY: outdate-objects check check-release check-docs check-tests check-quick check-clang check-units check-threads check-integration
+.PHONY: check-quick-units check-quick-cases check-simulation check-slow-cases sanitized-units threaded-units
 
 # Every deadline of a test is this many times as long in a build with a sanitizer.
 ifneq ($(findstring -fsanitize=,$(SANITIZE)),)
 export TIME_FACTOR ?= 4
 endif
 
-# TARGET:K/N is a share of a target that would take over 15 minutes on two CPUs.
-STAGES := check-tests check-docs integration-slow:1/2 integration-slow:2/2 negative-controls model check-clang check-units check-threads \
-	check-integration:1/3 check-integration:2/3 check-integration:3/3 check-shapes build-bench check-abi check-arm container-test
+# Each case runs once in the optimized build, and the quick ones also under ASan and UBSan.
+CHECK_STAGES := check-tests integration-slow negative-controls model check-quick-units check-quick-cases
+# A release needs these too. None of them needs another, so each can run on a machine of its own.
+RELEASE_STAGES := check-clang check-threads check-abi build-bench check-simulation check-slow-cases check-shapes check-arm \
+	monitoring-test clients-test container-test distro-test vm-test scale-test
 
-check: ## run all stages of the checks, except those that have passed with the same inputs (root; FORCE=1: all; STAGES="model check-abi": some)
-	@[ "$$(id -u)" = 0 ] || { echo "make check needs root for the cases with real nodes: sudo make check" >&2; exit 1; }
+check: ## run each case once, and the quick ones under ASan too, except those that have passed (root; FORCE=1: all; STAGES="model check-abi": some)
+check-release: ## run `make check`, and all that only a release needs: the other sanitized tests, other systems and containers (root; several hours)
+check check-release:
 	@[ -n "$(HAS_RELEASE)" ] || { echo "make check needs the last release, $(RELEASE_COMMIT): run git fetch --unshallow" >&2; exit 1; }
 	scripts/install-deps check
+	@! tests/integration/missing-ability | grep . >&2
 	@$(MAKE) --no-print-directory outdate-objects
-	+scripts/run-tests --stages --resume $(BUILD)/green $(STAGES)
+	+scripts/run-tests --stages --resume $(BUILD)/green $(or $(STAGES),$(CHECK_STAGES) $(if $(filter check-release,$@),$(RELEASE_STAGES)))
 
 # No object depends on flags or on the compiler. If these differ from the last check's, the objects and the tests' tools get an old date,
 # so that the stages compile them again. Deleting them would not do that, because all targets are .SECONDARY.
@@ -38,7 +43,8 @@ check-quick: ## run `make test` whole, also when SHARE is set for other stages
 # One build shows clang's warnings and serves ASan and UBSan. Their runtime is a shared library, so that libgodwit.so can use it too.
 ASAN_FLAGS = -fsanitize=address,undefined -fno-sanitize-recover=all -gline-tables-only -isystem tests/include -shared-libsan \
 	-Wl,-rpath,$(shell clang -print-runtime-dir) -Wno-unused-command-line-argument
-ASAN_MAKE = LSAN_OPTIONS=suppressions=$(CURDIR)/tests/leaks.supp:print_suppressions=0 \
+# Some cases cannot run with a sanitizer, so this build may always skip.
+ASAN_MAKE = FORBID_SKIPS= LSAN_OPTIONS=suppressions=$(CURDIR)/tests/leaks.supp:print_suppressions=0 \
 	$(MAKE) CC=clang BUILD=$(BUILD)/asan OPT=-O1 SANITIZE="$(ASAN_FLAGS)"
 
 check-clang: ## build the programs and the tests with clang, ASan and UBSan, and count the instructions of clang's optimized build
@@ -48,17 +54,22 @@ check-clang: ## build the programs and the tests with clang, ASan and UBSan, and
 check-units: ## run units, simulation and fuzz corpora under ASan and UBSan (SHARE=2/10: a share of the programs)
 	+$(ASAN_MAKE) sanitized-units
 
-# Runs the unit tests, simulations and fuzz targets among the prerequisites.
-RUN_PROGRAMS = code=0; $(if $(filter-out $(FUZZ_BIN),$^),scripts/run-units $(filter-out $(FUZZ_BIN),$^) || code=1;) \
-	$(if $(filter $(FUZZ_BIN),$^),scripts/run-fuzz-corpus $(filter $(FUZZ_BIN),$^) || code=1;) exit $$code
+check-quick-units: ## run only the units and the fuzz corpora under ASan and UBSan
+	+$(ASAN_MAKE) sanitized-units SIMULATION_TEST_BIN=
+
+check-simulation: ## run only the simulation under ASan and UBSan
+	+$(ASAN_MAKE) sanitized-units UNIT_BIN= FUZZ_BIN=
 
 sanitized-units: $(call share,$(SIMULATION_TEST_BIN) $(UNIT_BIN)) $(call share,$(FUZZ_BIN))
-	@$(RUN_PROGRAMS)
+	@scripts/run-units $^
 
 # Earlier releases are built without sanitizers, so both builds share them.
 check-integration: ## run real nodes, clients and load generators under ASan and UBSan (root; SHARE=2/10: a share of the cases)
+check-quick-cases: ## the same, only with the cases of `make test`
+check-slow-cases: ## the same, only with the slow cases
+check-integration check-quick-cases check-slow-cases:
 	@mkdir -p $(BUILD)/asan $(BUILD)/releases && { [ -e $(BUILD)/asan/releases ] || ln -s ../releases $(BUILD)/asan; }
-	+$(ASAN_MAKE) integration
+	+$(ASAN_MAKE) integration$(findstring -quick,$@)$(findstring -slow,$@)
 
 # TSan sees nothing of DPDK and liburcu: tests/thread_notes.h tells it. Tests with workers on lcores are left out: the memory that
 # rte_malloc() hands from one to the other would be a report each time. Addresses must not be random beyond what TSan knows.
@@ -90,7 +101,7 @@ verify-lint: generated
 	@scripts/lint --new $(VERIFY_LINT) -- $(LINT_FLAGS)
 
 verify-programs: $(VERIFY_PROGRAMS:%.c=$(BUILD)/%) | $(LIB_CLIENT_SO) $(LIB_CLIENT_TLS_SO)
-	@export GODWIT_LIBRARY=$(abspath $(LIB_CLIENT_SO)); $(RUN_PROGRAMS)
+	@BUILD=$(BUILD) scripts/run-units $^
 
 verify-cases:
 	@BUILD=$(BUILD) tests/integration/run $(VERIFY_CASES)

@@ -3,10 +3,10 @@
 .PHONY: negative-controls check-controls mutants
 
 negative-controls: ## remove each protection in turn, and check that its test fails (CONTROLS="held freeze", FILES="a.c b.c" or SHARE=2/10 for some)
-	+@scripts/negative-controls $(BUILD) $(CONTROLS) --share=$(SHARE) --files $(FILES)
+	+@scripts/environment scripts/negative-controls $(BUILD) $(CONTROLS) --share=$(SHARE) --files $(FILES)
 
 check-controls: ## check that all negative controls still apply, and run two
-	+@scripts/negative-controls --check $(BUILD) replay-window held
+	+@scripts/environment scripts/negative-controls --check $(BUILD) replay-window held
 
 # scripts/negative-controls writes the changed sources into $(BUILD)/controls, and then calls `make mutants` with two lists.
 # MUTANT_SOURCES has words CONTROL/SOURCE. MUTANT_PROGRAMS has words CONTROL/PROGRAM, where $(BUILD)/PROGRAM is the unchanged program.

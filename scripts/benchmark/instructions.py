@@ -95,8 +95,10 @@ def run(args: argparse.Namespace) -> int:
         return 0
     check_the_check()
     if flags or compiler not in records:
-        print(f"skipped: counts are recorded for the default flags, and this build has {flags}." if flags else
-              f"skipped: no counts are recorded for {compiler}. To have them checked, {RECORD}.")
+        reason = (f"counts are recorded for the default flags, and this build has {flags}" if flags else
+                  f"no counts are recorded for {compiler}. To have them checked, {RECORD}")
+        for test in TESTS:
+            print(f"skip instructions/{test}: {reason}")
         print(f"{len(TESTS)} skipped\n1 passed, 0 failed")
         return 0
     failed = judge(count(args.build), records[compiler])

@@ -10,6 +10,7 @@ import subprocess
 from checking.sources import all_files, git, inputs_of, language, reachable, text_of
 
 TABLE = "tests/affected.txt"
+SLOW_CASES = "tests/integration/slow_cases"
 INCLUDE_FOLDERS = (".", "dataplane/client", "dataplane/client_tls")
 EVERYTHING = ("lint", "test", "check-units")
 # Each changed C file gets so many test programs under sanitizers. The others that link it run without.
@@ -87,8 +88,14 @@ def cases_in(code: str) -> dict[str, str]:
     return {found[1]: found[0].split("\nrun_tests")[0].strip() for found in CASE.finditer(code)}
 
 
+@functools.cache
+def slow_marks() -> dict[str, str]:
+    """Returns the mark of each slow SUITE/CASE, or '' if it has none."""
+    return dict(re.findall(r"^(test_\S+) *(\S*)", text_of(SLOW_CASES), re.M))
+
+
 def is_slow(case: tuple[str, str]) -> bool:
-    return f"{os.path.basename(case[0])[:-3]}/{case[1]}" in text_of("tests/integration/slow_cases").split()
+    return f"{os.path.basename(case[0])[:-3]}/{case[1]}" in slow_marks()
 
 
 def add_quick_cases(choice: Choice, suite: str) -> set[tuple[str, str]]:

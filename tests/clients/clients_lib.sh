@@ -52,5 +52,5 @@ join() {
 # metrics_of NUMBER...
 metrics_of() {
 	local hosts=("${@/#/https://127.0.0.}")
-	in_net a curl -s --noproxy '*' --cacert "$GODWIT_CA_FILE" -u "admin:$LOGIN_SECRET" "${hosts[@]/%/:7781/metrics}"
+	in_net a curl -s --cacert "$GODWIT_CA_FILE" -u "admin:$LOGIN_SECRET" "${hosts[@]/%/:7781/metrics}"
 }

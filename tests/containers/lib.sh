@@ -50,15 +50,6 @@ slowly() {
 	"$@" >"$WORK/output" 2>&1 || { sleep 1; return 1; }
 }
 
-# Like run_tests, but $CASES may also name cases of other programs.
-run_own_tests() {
-	local case own=
-	for case in ${CASES:-}; do
-		! declare -F "$case" >/dev/null || own="$own $case"
-	done
-	CASES=${own:-${CASES:-}} run_tests
-}
-
 # ---- the verifying client: see ledger.py ----
 
 # ledger_start DOOR...: returns when each door has had some writes.

@@ -311,4 +311,4 @@ test_the_workflows_pass_actionlint() {
 	actionlint "$TOP"/.github/workflows/*.yml >"$WORK/output" 2>&1 || fail "actionlint fails"
 }
 
-run_own_tests
+run_tests

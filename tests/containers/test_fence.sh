@@ -42,4 +42,4 @@ test_an_interrupted_fence_leaves_nothing() {
 	done
 }
 
-run_own_tests
+run_tests

@@ -179,4 +179,4 @@ END
 }
 
 kubernetes_start
-run_own_tests
+run_tests

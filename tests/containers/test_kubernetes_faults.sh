@@ -109,4 +109,4 @@ test_all_pods_of_a_cache_are_deleted_without_volumes() {
 }
 
 kubernetes_start
-run_own_tests
+run_tests

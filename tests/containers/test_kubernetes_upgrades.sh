@@ -209,4 +209,4 @@ test_a_new_authority_needs_no_restart() {
 }
 
 kubernetes_start
-run_own_tests
+run_tests

@@ -172,4 +172,4 @@ test_compose_serves_cluster_clients_of_the_host_or_of_its_network() {
 }
 
 load_image
-run_own_tests
+run_tests

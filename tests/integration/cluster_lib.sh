@@ -96,7 +96,7 @@ sees_all_served() {
 
 # states_at NODE: what it thinks of all nodes, "a=alive b=dead ", by name.
 states_at() {
-	ctl "$1" -o json nodes 2>/dev/null | fields name state | LC_ALL=C sort | awk '{ printf "%s=%s ", $1, $2 }'
+	ctl "$1" -o json nodes 2>/dev/null | fields name state | sort | awk '{ printf "%s=%s ", $1, $2 }'
 }
 
 # sees_states NODE "a=alive b=dead "
@@ -126,7 +126,7 @@ print(next(n["generation"] for n in json.load(sys.stdin)["nodes"] if n["name"] =
 
 # partitions_at NODE: "COUNT OWNER EPOCH STATE" lines, as NODE sees it.
 partitions_at() {
-	ctl "$1" -o json partitions | fields owner epoch state | LC_ALL=C sort | uniq -c | awk '{ $1 = $1; print }'
+	ctl "$1" -o json partitions | fields owner epoch state | sort | uniq -c | awk '{ $1 = $1; print }'
 }
 
 # sees_partitions NODE "64 a 1 owned"

@@ -26,7 +26,7 @@ def http(method, path, body):
     """The status, and the body's 'error'."""
     request = urllib.request.Request(f"http://127.0.0.1:7780/v1/{path}", body, {"Content-Type": "application/json"}, method=method)
     try:
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=10) as answer:
+        with urllib.request.urlopen(request, timeout=10) as answer:
             return answer.status, None
     except urllib.error.HTTPError as error:
         return error.code, json.load(error)["error"]

@@ -23,8 +23,8 @@
 #	|  lo 127.0.0.1 ------------ admin 127.0.0.1:7780                |
 #	+----------------------------------------------------------------+
 set -u
-# The system's programs first: `make test` installs what tests need for its python3, and that of a version manager may take half a second to start.
-PATH=/usr/bin:$PATH
+# shellcheck source=scripts/environment
+. "$(dirname "${BASH_SOURCE[0]}")/../../scripts/environment"
 TOP=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 BUILD=${BUILD:-build}
 case $BUILD in /*) ;; *) BUILD=$TOP/$BUILD ;; esac
@@ -41,6 +41,9 @@ END_S_MAX=15
 # Deadlines are this many times as long. The Makefile sets it for builds with a sanitizer.
 TIME_FACTOR=${TIME_FACTOR:-1}
 
+# If this is not empty, it is the reason why every case is skipped.
+export MISSING_ABILITY=${MISSING_ABILITY-$("$TOP/tests/integration/missing-ability")}
+
 # Small and polite to other tests; a case may set more after these.
 NODE_DEFAULTS=(--set storage.memory=64M --set data.idle=adaptive)
 
@@ -52,8 +55,9 @@ fail() {
 	exit 1
 }
 
-# skip REASON: the case cannot run on this machine; it counts as skipped.
+# skip REASON: the case cannot run on this machine; it counts as skipped. With FORBID_SKIPS it fails.
 skip() {
+	[ -z "${FORBID_SKIPS:-}" ] || fail "this run must not skip a case: $*"
 	echo "$*" >"$WORK/skipped"
 	exit 0
 }
@@ -361,8 +365,16 @@ keep_logs() {
 	find "$WORK" -maxdepth 1 -type f \( -name '*.log*' -o -name history -o -name output \) -exec cp -t "$1" {} +
 }
 
+# Sets CPU_TICKS to the hundredths of a second that this shell's ended children have computed.
+read_cpu_ticks() {
+	local words
+	read -r -a words </proc/self/stat
+	CPU_TICKS=$((words[15] + words[16]))
+}
+
 run_case() {
-	local start=${EPOCHREALTIME/./}
+	read_cpu_ticks
+	local start=${EPOCHREALTIME/./} start_ticks=$CPU_TICKS
 	CASE_NUMBER=$((CASE_NUMBER + 1))
 	WORK=$(mktemp -d "${TMPDIR:-/tmp}/godwit-test-XXXXXX")
 	(
@@ -370,10 +382,11 @@ run_case() {
 		trap 'exit 130' INT TERM
 		set -eE
 		export RUNTIME_DIRECTORY=$WORK # DPDK's
+		[ -d "$HOME" ] || export HOME=$WORK
 		# of programs that were built with sanitizers; see make check-integration. Some cases preload a library before ASan's.
 		export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0:log_path=$WORK/sanitizer.log
 		export UBSAN_OPTIONS=${UBSAN_OPTIONS:+$UBSAN_OPTIONS:}print_stacktrace=1:log_path=$WORK/sanitizer.log
-		[ $EUID = 0 ] || skip "needs root, for network namespaces"
+		[ -z "$MISSING_ABILITY" ] || skip "$MISSING_ABILITY"
 		"$1"
 	)
 	local code=$?
@@ -381,7 +394,8 @@ run_case() {
 	if [ $code -eq 0 ] && [ -f "$WORK/skipped" ]; then
 		echo "skip $SUITE/$1: $(cat "$WORK/skipped")"
 	elif [ $code -eq 0 ]; then
-		echo "ok   $SUITE/$1 ($(((${EPOCHREALTIME/./} - start) / 1000000)) s)"
+		read_cpu_ticks
+		echo "ok   $SUITE/$1 ($(((${EPOCHREALTIME/./} - start) / 1000000)) s, $(((CPU_TICKS - start_ticks + 50) / 100)) s of CPU)"
 	else
 		show_logs
 		echo "FAIL $SUITE/$1"
@@ -392,27 +406,7 @@ run_case() {
 	[ $code -ne 130 ] || exit 130
 }
 
-# is_in_share CASE K/N
-is_in_share() {
-	local sum
-	sum=$(cksum <<<"$SUITE/$1")
-	[ $((${sum% *} % ${2#*/} + 1)) -eq "${2%/*}" ]
-}
-
-# is_selected CASE: whether $SELECT includes it. See tests/integration/run.
-is_selected() {
-	local is_slow=yes line
-	line=$(grep -E "^$SUITE/$1( |\$)" "$TOP/tests/integration/slow_cases") || is_slow=no
-	case ${SELECT:-all} in
-	all) true ;;
-	quick) [ $is_slow = no ] ;;
-	slow) [ $is_slow = yes ] ;;
-	all-*) is_in_share "$1" "${SELECT#all-}" ;;
-	*) [[ $line == *" every-share" ]] || { [ $is_slow = yes ] && is_in_share "$1" "$SELECT"; } ;;
-	esac
-}
-
-# run_tests: runs the cases named in $CASES, or all that are selected; the program's last call. Exit code 0 only when all passed.
+# run_tests: runs the cases named in $CASES, or all; the program's last call. Exit code 0 only when all passed.
 run_tests() {
 	SUITE=$(basename "$0")
 	SUITE=${SUITE%.sh}
@@ -421,9 +415,7 @@ run_tests() {
 	trap : INT TERM # the case cleans up, then this ends
 	local case
 	for case in ${CASES:-$(declare -F | awk '$3 ~ /^test_/ { print $3 }')}; do
-		if [ -n "${CASES:-}" ] || is_selected "$case"; then
-			run_case "$case"
-		fi
+		run_case "$case"
 	done
 	exit $FAILED
 }

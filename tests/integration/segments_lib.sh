@@ -11,7 +11,7 @@ counted() {
 item_by_http() {
 	local address=("http://localhost:7780/v1/items/$3")
 	[ -z "${HAS_LOGIN:-}" ] || address=(--cacert "$GODWIT_CA_FILE" -H "Authorization: Bearer $LOGIN_SECRET" "https://127.0.0.1:7781/v1/items/$3")
-	in_net "$1" curl -sf -m 20 --noproxy '*' -X "$2" "${@:4}" "${address[@]}"
+	in_net "$1" curl -sf -m 20 -X "$2" "${@:4}" "${address[@]}"
 }
 
 # Each node stores and reads each value, so two of them forward it. Then libgodwit reads it from the owner.

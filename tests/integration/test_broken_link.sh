@@ -18,7 +18,7 @@ cut_link() {
 
 # health_is NODE STATUS
 health_is() {
-	[ "$(in_net "$1" curl -s --noproxy '*' -o /dev/null -w '%{http_code}' http://127.0.0.1:7780/v1/health)" = "$2" ]
+	[ "$(in_net "$1" curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:7780/v1/health)" = "$2" ]
 }
 
 # Sets END to the node that has given way.

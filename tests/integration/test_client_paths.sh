@@ -11,7 +11,7 @@
 # client NETWORK ARGUMENT...
 client() {
 	skip_when_sanitized
-	in_net "$1" env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" PYTHONDONTWRITEBYTECODE=1 \
+	in_net "$1" env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
 		timeout 60 python3 "$TOP/tests/integration/client_paths.py" "${@:2}" >"$WORK/output" 2>&1 || fail "client_paths.py $2"
 }
 

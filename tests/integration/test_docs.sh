@@ -84,7 +84,7 @@ test_the_recipes() {
 	skip_when_sanitized
 	build_target "${stage#"$TOP"/}/installed"
 	export PKG_CONFIG_SYSROOT_DIR=$stage PKG_CONFIG_PATH=$stage/usr/local/lib/pkgconfig LD_LIBRARY_PATH=$stage/usr/local/lib
-	export GODWIT_LIBRARY=$BUILD/libgodwit.so PYTHONPATH=$TOP/dataplane/client/python PYTHONDONTWRITEBYTECODE=1
+	export GODWIT_LIBRARY=$BUILD/libgodwit.so PYTHONPATH=$TOP/dataplane/client/python
 	net_create a
 	start_playground
 	run_page recipes.md

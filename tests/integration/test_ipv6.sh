@@ -143,7 +143,7 @@ test_large_values_and_sealed_clients_at_mtu_1280() {
 	item a --admin "[$(data_address a)]:7781" --ca-file "$FILES/ca.pem" set large - <"$WORK/large" >/dev/null
 	item b --admin "https://[$(data_address a)]:7781" --ca-file "$FILES/ca.pem" get large --raw | cmp - "$WORK/large"
 	for node in a b c; do
-		in_net $node curl -gsS --noproxy '*' -H "Authorization: Bearer $(cat "$GODWIT_TOKEN_FILE")" 'http://[::1]:7780/v1/items/large' | cmp - "$WORK/large"
+		in_net $node curl -gsS -H "Authorization: Bearer $(cat "$GODWIT_TOKEN_FILE")" 'http://[::1]:7780/v1/items/large' | cmp - "$WORK/large"
 	done
 	for node in a b c hub; do
 		expect_equal "fragments at $node" "$(in_net $node nstat -asz Ip6FragCreates)" "$(cat "$WORK/$node.fragments")"

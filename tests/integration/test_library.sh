@@ -77,6 +77,7 @@ test_a_packager_says_where_libraries_go_and_takes_them_back() {
 # pkg-config finds nothing but xxHash, and DPDK's headers are in no folder that the compiler searches.
 test_a_clone_installs_the_library_without_dpdk() {
 	git -C "$TOP" rev-parse HEAD >/dev/null 2>&1 || skip "this is no git checkout"
+	git config --file "$WORK/.gitconfig" safe.directory "$TOP/.git" # Under sudo, the checkout belongs to another user.
 	git clone --quiet --depth 1 "file://$TOP" "$WORK/clone" 2>"$WORK/output" || fail "git clone"
 	mkdir "$WORK/known"
 	cp "$(pkg-config --variable=pcfiledir libxxhash)/libxxhash.pc" "$WORK/known"

@@ -19,7 +19,7 @@ PRODUCTION_PLAIN=1 PRODUCTION_DELAY_US=500
 PRODUCTION_OPTIONS+=(--set data.workers=2)
 
 mixed_load_start() {
-	local -x PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$TOP/dataplane/client/python GODWIT_LIBRARY=$BUILD/libgodwit.so
+	local -x PYTHONPATH=$TOP/dataplane/client/python GODWIT_LIBRARY=$BUILD/libgodwit.so
 	! is_sanitized || GODWIT_LIBRARY=
 	ip netns exec "$(net_name hub)" python3 "$TOP/tests/integration/mixed_sizes.py" "$WORK" 10.77.0.{1,2,3} >"$WORK/mixed" 2>&1 &
 	MIXED_PID=$!

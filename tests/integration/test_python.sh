@@ -19,7 +19,7 @@ install_package() {
 
 # python_client CASE [ARGUMENT...]: with the package and the library of this tree.
 python_client() {
-	in_net a env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" PYTHONDONTWRITEBYTECODE=1 \
+	in_net a env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
 		timeout 60 python3 "$TOP/tests/integration/python_client.py" "$@"
 }
 

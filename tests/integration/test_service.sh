@@ -79,7 +79,7 @@ make_clone() {
 	chmod 755 "$WORK"
 	mkdir -p "$WORK/clone/"{build/install,build/tests/shapes,tests/unit} "$WORK/fakes"
 	(cd "$TOP" && cp -r --parents Makefile VERSION scripts docs/{operations,reference/node}.md dataplane/client/godwit.{h,pc.in} \
-		dataplane/client_tls/*.{h,pc.in} tests/shapes tests/integration/{run,slow_cases,*.sh} "$WORK/clone")
+		dataplane/client_tls/*.{h,pc.in} tests/shapes tests/integration/{run,missing-ability,slow_cases,*.sh} "$WORK/clone")
 	chown -R 65534 "$WORK/clone"
 }
 
@@ -166,10 +166,14 @@ test_without_root_cases_are_counted_as_skipped() {
 	make_clone
 	touch "$WORK/clone/build/"{godwitd,libgodwit.so,tests/shapes/memif_cable,tests/shapes/stock_buffers.so}
 	mkdir "$WORK/clone/dataplane/client/python"
-	fake make 'if [ "$2" = shapes ]; then tests/shapes/run; else CASES="test_a test_b" tests/integration/run tests/integration/test_items.sh; fi'
+	fake make 'if [ "$2" = shapes ]; then tests/shapes/run; else tests/integration/run tests/integration/test_items.sh:test_a,test_b; fi'
 	expect_equal "exit code" "$(code_of as_user scripts/run-tests integration shapes)" 0
 	expect_match "output" "$(cat "$WORK/output")" \
-		'skip test_items/test_b: needs root.*.2 skipped.*skip shapes.*sudo make test.*.[1-9][0-9]+ skipped.0 passed, 0 failed$'
+		'skip test_items/test_b: cannot make a network.*.2 skipped.*skip shapes.* [1-9][0-9]+ skipped: cannot .*sudo make test.*.[1-9][0-9]+ skipped.0 passed, 0 failed$'
+	expect_equal "exit code in CI" "$(code_of as_user env FORBID_SKIPS=1 scripts/run-tests integration)" 1
+	expect_match "output in CI" "$(cat "$WORK/output")" 'must not skip a case.*0 passed, 2 failed$'
+	expect_match "the reason for root in a container" \
+		"$(setpriv --inh-caps=-all --bounding-set=-sys_admin,-net_admin "$TOP/tests/integration/missing-ability")" 'cannot make a network'
 }
 
 test_an_ordinary_user_can_run_the_configuration_of_the_service() {

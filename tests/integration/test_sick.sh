@@ -113,7 +113,7 @@ test_a_fifth_is_lost_in_both_directions() {
 	wait_until 10 is_only_problem 'c loses many frames'
 	owns a c 0 || fail "c has kept partitions"
 	! ctl c health >"$WORK/output" 2>&1 || fail "c has kept its clients"
-	in_net a curl -sf --noproxy '*' --cacert "$GODWIT_CA_FILE" -H "Authorization: Bearer $LOGIN_SECRET" \
+	in_net a curl -sf --cacert "$GODWIT_CA_FILE" -H "Authorization: Bearer $LOGIN_SECRET" \
 		https://127.0.0.1:7781/metrics >"$WORK/metrics"
 	grep -q '^godwit_member_sick{member="c",symptom="loses many frames"' "$WORK/metrics" || fail "no metric names c"
 	repair

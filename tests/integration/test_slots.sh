@@ -202,7 +202,7 @@ test_godwit_bench_finds_the_owners() {
 
 # has_stored FIELD TEST NUMBER: compares the sum of a field of the members' overviews.
 has_stored() {
-	test "$(in_net a curl -s --noproxy '*' http://127.0.0.1:7780/v1/overview |
+	test "$(in_net a curl -s http://127.0.0.1:7780/v1/overview |
 		python3 -c "import json, sys; print(sum(node['$1'] for node in json.load(sys.stdin)['nodes']))")" "$2" "$3"
 }
 
@@ -242,7 +242,7 @@ test_partitions_move_by_order_by_load_and_at_a_death() {
 
 # Tags are judged by the ranking of hot keys, so that must have seen the load.
 has_ranked_load() {
-	in_net a curl -s --noproxy '*' http://127.0.0.1:7780/v1/hot/local | grep -Eq '"operations_per_s": ?[0-9]{4}'
+	in_net a curl -s http://127.0.0.1:7780/v1/hot/local | grep -Eq '"operations_per_s": ?[0-9]{4}'
 }
 
 test_the_check_names_a_tag_that_fills_or_loads_a_partition() {

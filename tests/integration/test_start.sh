@@ -152,7 +152,7 @@ served_ports() {
 	for port in 7700 7701; do
 		! in_net "$1" "$GODWITCTL" --server "$host:$port" --timeout 2s set k v >&2 || echo $port
 	done
-	[ "$(in_net "$1" curl -sk --noproxy '*' -o /dev/null -w '%{http_code}' -X PUT -d v "https://$host:7781/v1/items/k")" = 401 ] || echo 7781
+	[ "$(in_net "$1" curl -sk -o /dev/null -w '%{http_code}' -X PUT -d v "https://$host:7781/v1/items/k")" = 401 ] || echo 7781
 } 2>>"$WORK/ports.log"
 
 test_the_steps_that_init_prints_lead_to_a_cache() {
@@ -186,7 +186,7 @@ test_only_the_trusted_network_gets_in() {
 	expect_equal "ports for a stranger" "$(served_ports spare fd00::b; served_ports spare 10.0.0.2)" ''
 	expect_equal "the admin's read" "$(as_admin get k)" v
 	expect_equal "an admin command of a trusted client" \
-		"$(in_net admin curl -sk --noproxy '*' -o /dev/null -w '%{http_code}' -X POST https://10.0.0.2:7781/v1/cluster/leave)" 401
+		"$(in_net admin curl -sk -o /dev/null -w '%{http_code}' -X POST https://10.0.0.2:7781/v1/cluster/leave)" 401
 	"$AT" spare "true; . $WORK/admin/godwitctl.env; godwitctl nodes" >"$WORK/output"
 	! "$AT" spare "true; . $WORK/admin/godwitctl.env; godwitctl --timeout 2s get k" 2>"$WORK/output" || fail "a login admits a stranger"
 	expect_match "its advice" "$(cat "$WORK/output")" 'data.allow'

@@ -40,7 +40,7 @@ is_denied() {
 
 # post URL [ARGUMENT...]
 post() {
-	in_net a curl -sS --noproxy '*' --max-time 60 --cacert "$FILES/ca.pem" -H "Authorization: Bearer $(cat "$FILES/shop.secret")" \
+	in_net a curl -sS --max-time 60 --cacert "$FILES/ca.pem" -H "Authorization: Bearer $(cat "$FILES/shop.secret")" \
 		--json "${2:-}" "$1/v1/tickets"
 }
 

@@ -39,7 +39,7 @@ tls_cli() {
 
 # https PATH [ARGUMENT...]
 https() {
-	in_net a curl -sS --noproxy '*' --max-time 60 --cacert "$WORK/ca.pem" "${@:2}" "https://127.0.0.1:7781$1"
+	in_net a curl -sS --max-time 60 --cacert "$WORK/ca.pem" "${@:2}" "https://127.0.0.1:7781$1"
 }
 
 # follow HOST clear|tls [SECRET]: the load connects anew in that way.

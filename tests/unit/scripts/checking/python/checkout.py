@@ -18,11 +18,13 @@ class Checkout(unittest.TestCase):
     def setUp(self):
         self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         shutil.copytree(TOP / "scripts/checking", self.top / "scripts/checking")
-        for name in ("scripts/verify", "scripts/stage-key", "scripts/run-tests", "scripts/help.sh"):
-            shutil.copy(TOP / name, self.top / name)
+        for name in ("verify", "stage-key", "run-tests", "run-units", "environment", "help.sh"):
+            shutil.copy(TOP / "scripts" / name, self.top / "scripts")
         for name, text in self.FILES.items():
             (self.top / name).parent.mkdir(parents=True, exist_ok=True)
             (self.top / name).write_text(text)
+            if text.startswith("#!"):
+                (self.top / name).chmod(0o755)
         self.shell("git init -qb main && printf '/scripts\\n/build\\n' >.git/info/exclude && git add . && git commit -qm first")
 
     def shell(self, command, code=0):

@@ -10,7 +10,7 @@ import unit
 class Resume(Checkout):
     FILES = {
         "Makefile": "STAGES = model\ncheck:; +@scripts/run-tests --stages --resume build/green $(STAGES)\n"
-                    "model check-docs:; @echo made $@ $(CASES); echo 3 skipped; [ ! -e .git/step ] || . .git/step\n",
+                    "model check-docs:; @echo made $@ $(CASES); [ ! -e .git/step ] || . .git/step\n",
         "code.c": "",
         "docs/a-page.md": "",
     }
@@ -23,13 +23,14 @@ class Resume(Checkout):
         check = "make check STAGES='model check-docs'"
         self.assertEqual(self.made(check), ["model", "check-docs"])
         self.assertEqual(self.made(f"echo >>docs/a-page.md; {check}"), ["check-docs"])
-        self.assertRegex(self.said, r"model +earlier +- +3\n.*\nall +ok .* 6\n")
+        self.assertRegex(self.said, r"model +earlier +- +0\n.*\nall +ok .* 0\n")
         self.assertEqual(self.made("make check"), [])
         self.assertEqual(self.made("echo >>code.c; make check"), ["model"])
         self.assertEqual(self.made("touch new; make check"), ["model"])
 
-    def test_another_limit_of_descriptors_repeats_a_stage(self):
-        self.assertEqual(self.made("(ulimit -n 200; make check); make check"), ["model", "model"])
+    def test_a_stage_with_skipped_cases_is_not_recorded(self):
+        self.assertEqual(self.made("echo 'echo 3 skipped' >.git/step; make check; make check"), ["model", "model"])
+        self.assertRegex(self.said, r"all +ok .* 3\n")
 
     def test_other_flags_compile_the_objects_again(self):
         (self.top / "Makefile").write_text(f"BUILD = build\ninclude {TOP}/scripts/checks.mk\n.SECONDARY:\n"
@@ -42,7 +43,7 @@ class Resume(Checkout):
         (self.top / "Makefile").write_text("long:; @flock lock timeout 100 sh -c 'touch started; sleep 100'\n"
                                            "end:; @until [ -e started ]; do sleep 0.1; done; kill $$RUN\n")
         # At idle priority, the program might not start while other tests run.
-        self.shell("sed -i 's/chrt --idle 0//' scripts/run-tests")
+        self.shell("sed -i 's/chrt --[a-z]* 0//g' scripts/run-tests")
         self.shell("sh -c 'RUN=$$ exec scripts/run-tests --beside long end'; flock -w 20 lock true")
 
     def test_a_partial_run_does_not_count(self):

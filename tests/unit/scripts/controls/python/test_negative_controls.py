@@ -64,6 +64,7 @@ class Controls(unittest.TestCase):
             (self.top / name).write_text(text)
         for name in ("scripts/negative-controls", "scripts/controls.mk"):
             shutil.copy(TOP / name, self.top / name)
+        shutil.copytree(TOP / "scripts/checking", self.top / "scripts/checking")
 
     def expect(self, rows, arguments, code, text):
         (self.top / "tests/controls/list.txt").write_text(rows)
