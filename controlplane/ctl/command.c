@@ -3,6 +3,7 @@
 #include "controlplane/ctl/command.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdlib.h>
@@ -132,4 +133,37 @@ enum ctl_exit command_print_json(struct ctl *ctl, const json_t *json)
 		return command_fail(ctl, CTL_ERROR, "cannot write the output");
 	fputc('\n', ctl->out);
 	return CTL_OK;
+}
+
+/* ---- signals ---- */
+
+static _Atomic int caught_signal;
+
+static void on_signal(int number)
+{
+	caught_signal = number;
+}
+
+void command_catch_signals(void)
+{
+	static const int numbers[] = { SIGINT, SIGTERM, SIGHUP };
+	const struct sigaction action = { .sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND };
+
+	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
+		struct sigaction before;
+
+		if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN)
+			sigaction(numbers[i], &action, NULL);
+	}
+}
+
+bool command_is_interrupted(void)
+{
+	return caught_signal != 0;
+}
+
+void command_raise_caught_signal(void)
+{
+	if (caught_signal)
+		raise(caught_signal);
 }

@@ -130,6 +130,13 @@ bool command_read_partition(const char *text, json_int_t *partition);
 /* What ctl->pause is, unless a test says otherwise. */
 void command_pause(struct ctl *ctl, uint32_t ms);
 
+/* After command_catch_signals(), the first SIGINT, SIGTERM or SIGHUP only interrupts system calls.
+ * command_raise_caught_signal() ends the process by that signal, if one has come.
+ */
+void command_catch_signals(void);
+bool command_is_interrupted(void);
+void command_raise_caught_signal(void);
+
 /* The time of day, and a time that never jumps. */
 uint64_t command_unix_ms(void);
 uint64_t command_steady_ms(void);

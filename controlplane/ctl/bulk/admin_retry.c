@@ -7,7 +7,6 @@
 
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/text/json_path.h"
-#include "controlplane/ctl/bulk/transfer.h"
 
 #define PAUSE_MS 200u
 
@@ -114,7 +113,7 @@ enum ctl_exit admin_retry_get(struct admin_retry *retry, const char *path, json_
 	uint64_t end_ms = command_steady_ms() + ADMIN_RETRY_MS;
 
 	while (!(*reply = admin_retry_ask(retry, retry->turn, path))) {
-		if (transfer_is_interrupted())
+		if (command_is_interrupted())
 			return command_fail(retry->ctl, CTL_ERROR, "interrupted by a signal");
 		if (command_steady_ms() >= end_ms)
 			return admin_get(retry->ctl, path, reply);
@@ -135,7 +134,7 @@ json_t *admin_retry_post(struct admin_retry *retry, const char *path, const json
 	const uint64_t end_ms = command_steady_ms() + patience_ms;
 	json_t *reply = ask_member(retry, retry->turn, path, request);
 
-	while (admin_retry_is_unavailable(retry) && !transfer_is_interrupted()) {
+	while (admin_retry_is_unavailable(retry) && !command_is_interrupted()) {
 		retry->ctl->pause(retry->ctl, PAUSE_MS);
 		admin_retry_turn(retry);
 		reply = ask_member(retry, retry->turn, path, request);

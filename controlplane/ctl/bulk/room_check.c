@@ -129,7 +129,7 @@ static json_t *await_answer(const struct room_check *check, struct admin_retry *
 			progress_ms = command_steady_ms();
 		least_moves = moves > 0 ? MIN(least_moves, moves) : least_moves;
 		most_free = MAX(most_free, free_bytes);
-		if ((moves == 0 && !is_full) || transfer_is_interrupted() ||
+		if ((moves == 0 && !is_full) || command_is_interrupted() ||
 		    command_steady_ms() - progress_ms > (moves > 0 ? ADMIN_RETRY_MS : ANNOUNCE_MS))
 			return answer;
 		json_decref(answer);

@@ -3,12 +3,12 @@
 #include "controlplane/ctl/bulk/transfer.h"
 
 #include <malloc.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "controlplane/placement/restore_notice.h"
+#include "controlplane/ctl/bulk/admin_retry.h"
 #include "controlplane/ctl/data_client.h"
 #include "controlplane/util/printable.h"
 #include "dataplane/client/client_segment.h"
@@ -25,33 +25,6 @@
 #define NOTICE_MS (RESTORE_NOTICE_MS / 3)
 /* A datagram of the smallest MTU has room for a part of a large value beside such a key. */
 #define KEY_SIZE_AT_ANY_MTU 196u
-
-/* ---- signals ---- */
-
-static _Atomic int caught_signal;
-
-static void on_signal(int number)
-{
-	caught_signal = number;
-}
-
-static void catch_signals(void)
-{
-	static const int numbers[] = { SIGINT, SIGTERM, SIGHUP };
-	const struct sigaction action = { .sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND };
-
-	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
-		struct sigaction before;
-
-		if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN)
-			sigaction(numbers[i], &action, NULL);
-	}
-}
-
-bool transfer_is_interrupted(void)
-{
-	return caught_signal != 0;
-}
 
 /* ---- life ---- */
 
@@ -71,7 +44,7 @@ struct transfer *transfer_open(struct ctl *ctl, enum ctl_exit *code)
 		return NULL;
 	}
 	mallopt(M_TRIM_THRESHOLD, 4 * TRANSFER_BYTES_MAX); /* the next slice needs the same pages */
-	catch_signals();
+	command_catch_signals();
 	return transfer;
 }
 
@@ -85,8 +58,7 @@ void transfer_destroy(struct transfer *transfer)
 void transfer_close(struct transfer *transfer)
 {
 	transfer_destroy(transfer);
-	if (caught_signal)
-		raise(caught_signal);
+	command_raise_caught_signal();
 }
 
 /* ---- slices ---- */
@@ -134,6 +106,19 @@ static bool may_pass(enum godwit_status status)
 	       status == GODWIT_UNAVAILABLE || status == GODWIT_TOO_FEW_COPIES;
 }
 
+/* No item is stored meanwhile, so this does not wait for a cluster that is unavailable. */
+static bool notify_of_restore(struct admin_retry *retry)
+{
+	json_t *request = json_object();
+	json_t *reply =
+		request ? admin_retry_post(retry, "/v1/cluster/restore-notice", request, 0) : NULL;
+	const bool is_taken = reply;
+
+	json_decref(request);
+	json_decref(reply);
+	return is_taken;
+}
+
 /* A restore goes on without a notice, because only a nearly full cluster needs one, and release 0.3.0 takes none. */
 static void give_notice(struct transfer *transfer)
 {
@@ -143,7 +128,7 @@ static void give_notice(struct transfer *transfer)
 
 	if (!transfer->is_restore || asked_ms < transfer->notice_due_ms)
 		return;
-	is_taken = transfer->notify(transfer->retry);
+	is_taken = notify_of_restore(transfer->retry);
 	answered_ms = command_steady_ms();
 	transfer->stalled_ms += answered_ms - asked_ms;
 	transfer->notice_due_ms = answered_ms + NOTICE_MS;
@@ -220,7 +205,7 @@ bool transfer_run(struct transfer *transfer, const struct transfer_job *job)
 	memset(transfer->attempts, 0, job->count);
 	for (size_t i = 0; i < job->count; i++)
 		transfer->queue[i] = (uint16_t)i;
-	while (first < job->count && transfer->status == GODWIT_OK && !caught_signal) {
+	while (first < job->count && transfer->status == GODWIT_OK && !command_is_interrupted()) {
 		give_notice(transfer);
 		first = run_slice(transfer, job, first);
 	}

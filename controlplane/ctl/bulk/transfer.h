@@ -28,11 +28,8 @@ struct admin_retry;
 struct transfer {
 	/* The caller may set it: attempts count only when no operation has ended for so long. */
 	uint32_t patience_ms;
-	/* The caller may set it: notify(retry) is then called while jobs run, and returns whether the
-	 * cluster has taken the notice (restore_notice.h).
-	 */
+	/* If the caller sets these, jobs give the cluster notice (restore_notice.h). */
 	bool is_restore;
-	bool (*notify)(struct admin_retry *retry);
 	struct admin_retry *retry;
 
 	uint64_t took_ms; /* the last slice */
@@ -67,8 +64,6 @@ void transfer_close(struct transfer *transfer);
 
 /* Closes one of several transfers. A signal then ends the process only when the last is closed. */
 void transfer_destroy(struct transfer *transfer);
-
-bool transfer_is_interrupted(void);
 
 /* Runs all operations, and repeats those that get no answer a few times. False: it has stopped at a failure, and some were not taken. */
 bool transfer_run(struct transfer *transfer, const struct transfer_job *job);

@@ -149,14 +149,14 @@ static enum ctl_exit verify(struct ctl *ctl, struct restore_sections *sections,
 		return command_fail(ctl, CTL_ERROR, "out of memory");
 	progress_init_logged(&progress, ctl, "checked", 0);
 	while ((outcome = backup_read(backup, reader, &item)) == ITEM_READER_ITEM &&
-	       !transfer_is_interrupted()) {
+	       !command_is_interrupted()) {
 		if (room)
 			room_check_add(room, &item, 1);
 		restore_sections_note(sections, reader, backup);
 		progress_add(&progress, 1, item.value_size);
 	}
 	progress_clear(&progress);
-	if (transfer_is_interrupted())
+	if (command_is_interrupted())
 		code = command_fail(ctl, CTL_ERROR, "interrupted by a signal");
 	else if (sections->spool && reader->scan.input.error == ENOSPC)
 		code = command_fail(

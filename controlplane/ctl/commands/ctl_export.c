@@ -217,7 +217,7 @@ static enum ctl_exit export_page(struct export *export)
 		export->write_error = errno;
 	if (export->write_error != 0)
 		return fail_to_write(export);
-	if (!is_whole || transfer_is_interrupted())
+	if (!is_whole || command_is_interrupted())
 		return transfer_complain(transfer, "", failed->key, failed->key_size);
 	return CTL_OK;
 }

@@ -15,7 +15,7 @@ static enum ctl_exit fail_to_read(struct ctl *ctl, const struct import_job *job)
 	const struct item_reader *reader = job->reader;
 	char place[48] = "", member[32] = "";
 
-	if (transfer_is_interrupted())
+	if (command_is_interrupted())
 		return command_fail(ctl, CTL_ERROR, "interrupted by a signal");
 	if (reader->scan.input.error != 0)
 		return command_fail(ctl, CTL_ERROR, "cannot read %s: %s",
@@ -56,7 +56,7 @@ static enum ctl_exit import_lines(struct ctl *ctl, struct import_job *job,
 		return CTL_ERROR;
 	job->writes.stop_line = reader->start_line;
 	/* Ctrl-C also ends the program that writes the input */
-	if (outcome == ITEM_READER_END && !transfer_is_interrupted())
+	if (outcome == ITEM_READER_END && !command_is_interrupted())
 		return CTL_OK;
 	return fail_to_read(ctl, job);
 }

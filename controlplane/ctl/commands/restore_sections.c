@@ -75,7 +75,6 @@ static bool open_client(struct section *section, const struct transfer *first)
 		return false;
 	section->transfer->patience_ms = first->patience_ms;
 	section->transfer->is_restore = first->is_restore;
-	section->transfer->notify = first->notify;
 	section->transfer->retry = &section->retry;
 	if (first->is_restore)
 		admin_retry_copy(&section->retry, &section->ctl, first->retry);

@@ -193,7 +193,7 @@ static enum ctl_exit begin(struct show *show, const struct round *round)
 
 	for (uint32_t i = 0; i < round->move_count && code == CTL_OK; i++)
 		code = fill(show, round->moves[i].partition);
-	if (code != CTL_OK || transfer_is_interrupted())
+	if (code != CTL_OK || command_is_interrupted())
 		return code;
 	code = limit_rate(show, round);
 	for (uint32_t i = 0; i < round->move_count && code == CTL_OK; i++) {
@@ -243,7 +243,7 @@ static enum ctl_exit send_until_arrived(struct show *show, struct round *round)
 		enum ctl_exit code = skewed_load_send(&show->load, show->transfer);
 		bool is_moving = false;
 
-		if (code != CTL_OK || transfer_is_interrupted())
+		if (code != CTL_OK || command_is_interrupted())
 			return code;
 		code = look(show, round, &is_moving);
 		if (code != CTL_OK || round->move_count == 0)
@@ -263,7 +263,7 @@ static enum ctl_exit wait_for_other_moves(struct ctl *ctl)
 {
 	bool is_busy = true;
 
-	for (uint32_t i = 0; is_busy && i < CALM_LOOKS_MAX && !transfer_is_interrupted(); i++) {
+	for (uint32_t i = 0; is_busy && i < CALM_LOOKS_MAX && !command_is_interrupted(); i++) {
 		json_t *list;
 		enum ctl_exit code = admin_get(ctl, "/v1/migrations", &list);
 
@@ -301,7 +301,7 @@ static enum ctl_exit run(struct show *show, uint32_t round_count)
 {
 	enum ctl_exit code = skewed_load_ask_slots(show->ctl, &show->has_slots);
 
-	for (uint32_t i = 0; i < round_count && code == CTL_OK && !transfer_is_interrupted(); i++)
+	for (uint32_t i = 0; i < round_count && code == CTL_OK && !command_is_interrupted(); i++)
 		code = run_round(show, i == 0);
 	if (code == CTL_OK)
 		fprintf(show->ctl->out,

@@ -93,7 +93,7 @@ static enum ctl_exit send_until_level(struct skewed_load *load, struct transfer 
 
 		if (code != CTL_OK)
 			return code;
-		if (transfer_is_interrupted())
+		if (command_is_interrupted())
 			break;
 		if (second >= FIRST_LOOK_S)
 			level_s = look(ctl, second, state) ? level_s + 1 : 0;
@@ -101,7 +101,7 @@ static enum ctl_exit send_until_level(struct skewed_load *load, struct transfer 
 	fprintf(ctl->out, "\n%s%" PRIu64 " operations, and every value was right.\n",
 		level_s == LEVEL_S ? "The load is level. " : "", load->operation_count);
 	fflush(ctl->out);
-	if (level_s == LEVEL_S || transfer_is_interrupted())
+	if (level_s == LEVEL_S || command_is_interrupted())
 		return CTL_OK;
 	return command_fail(ctl, CTL_NO, "the load is not level after %u s", RUN_S_MAX);
 }

@@ -123,7 +123,7 @@ enum ctl_exit skewed_load_send(struct skewed_load *load, struct transfer *transf
 {
 	uint64_t due_ms = command_steady_ms(), end_ms = due_ms + 1000;
 
-	while (command_steady_ms() < end_ms && !transfer_is_interrupted()) {
+	while (command_steady_ms() < end_ms && !command_is_interrupted()) {
 		enum ctl_exit code = send_batch(load, transfer);
 		uint64_t now_ms = command_steady_ms();
 

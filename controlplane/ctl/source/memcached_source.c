@@ -47,7 +47,7 @@ static bool read_line(struct reading *it)
 		if (evbuffer_get_length(input) > LINE_SIZE_MAX)
 			return source_stream_fail(&it->stream,
 						  "it does not answer as memcached does");
-		if (transfer_is_interrupted() || !source_stream_exchange(&it->stream))
+		if (command_is_interrupted() || !source_stream_exchange(&it->stream))
 			return false;
 	}
 }

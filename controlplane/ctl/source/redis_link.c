@@ -130,7 +130,7 @@ static void log_in(struct redis_link *link)
 
 bool redis_link_open(struct redis_link *link, uint32_t database)
 {
-	if (transfer_is_interrupted())
+	if (command_is_interrupted())
 		return false;
 	if (!link->stream.bio) {
 		redis_link_close(link);

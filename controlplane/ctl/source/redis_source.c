@@ -133,7 +133,7 @@ static bool is_reached(const struct redis_slot *slot)
 /* Returns false after the patience has ended. A single server has nobody to take its place. */
 static bool wait_for_cluster(const struct reading *it, uint64_t progress_ms)
 {
-	if (!it->nodes.is_cluster || it->source->is_stopped || transfer_is_interrupted() ||
+	if (!it->nodes.is_cluster || it->source->is_stopped || command_is_interrupted() ||
 	    command_steady_ms() - progress_ms > SOURCE_PATIENCE_MS)
 		return false;
 	command_pause(NULL, SOURCE_PAUSE_MS);

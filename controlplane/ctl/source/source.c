@@ -23,7 +23,7 @@ bool source_may_reconnect(struct source *source)
 {
 	source->broken_ms = source->broken_ms ?: command_steady_ms();
 	if (!source->access.is_broken || !source->process[0] || source->is_stopped ||
-	    transfer_is_interrupted() ||
+	    command_is_interrupted() ||
 	    command_steady_ms() - source->broken_ms > SOURCE_PATIENCE_MS)
 		return false;
 	command_pause(NULL, SOURCE_PAUSE_MS);

@@ -187,7 +187,7 @@ static enum ctl_exit fail_to_read(const struct copy *copy, const struct source *
 {
 	if (source->is_stopped)
 		return CTL_ERROR;
-	if (transfer_is_interrupted())
+	if (command_is_interrupted())
 		return command_fail(copy->ctl, CTL_ERROR, "interrupted by a signal");
 	return command_fail(copy->ctl, code, "cannot read the source %s", source->access.problem);
 }
@@ -336,7 +336,7 @@ static enum ctl_exit visit_cluster(struct copy *copy, visit_fn *visit)
 	enum ctl_exit code = key_listing_open_all(&listing, &copy->link.watch.retry);
 
 	while (key_listing_next(&listing, &code))
-		code = transfer_is_interrupted()
+		code = command_is_interrupted()
 			       ? command_fail(copy->ctl, CTL_ERROR, "interrupted by a signal")
 			       : visit_page(copy, listing.page, visit);
 	key_listing_close(&listing);

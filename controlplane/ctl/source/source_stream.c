@@ -158,7 +158,7 @@ bool source_stream_open(struct source_stream *stream)
 /* A call on a socket with a time-out fails when the process is suspended and resumed. */
 static bool was_suspended(const struct source_stream *stream)
 {
-	return errno == EINTR && BIO_should_retry(stream->bio) && !transfer_is_interrupted();
+	return errno == EINTR && BIO_should_retry(stream->bio) && !command_is_interrupted();
 }
 
 bool source_stream_exchange(struct source_stream *stream)

@@ -33,11 +33,6 @@ void transfer_close(struct transfer *transfer)
 	free(transfer);
 }
 
-bool transfer_is_interrupted(void)
-{
-	return false;
-}
-
 /* The cluster has the odd keys already. */
 bool transfer_run(struct transfer *transfer, const struct transfer_job *job)
 {
