@@ -108,33 +108,19 @@ void admin_retry_turn(struct admin_retry *retry)
 	while (retry->turn > 0 && !is_serving_member(retry));
 }
 
-enum ctl_exit admin_retry_get(struct admin_retry *retry, const char *path, json_t **reply)
-{
-	uint64_t end_ms = command_steady_ms() + ADMIN_RETRY_MS;
-
-	while (!(*reply = admin_retry_ask(retry, retry->turn, path))) {
-		if (command_is_interrupted())
-			return command_fail(retry->ctl, CTL_ERROR, "interrupted by a signal");
-		if (command_steady_ms() >= end_ms)
-			return admin_get(retry->ctl, path, reply);
-		retry->ctl->pause(retry->ctl, PAUSE_MS);
-		admin_retry_turn(retry);
-	}
-	return CTL_OK;
-}
-
 bool admin_retry_is_unavailable(const struct admin_retry *retry)
 {
 	return admin_link_is_unavailable(retry->members[retry->turn].link);
 }
 
-json_t *admin_retry_post(struct admin_retry *retry, const char *path, const json_t *request,
+json_t *admin_retry_send(struct admin_retry *retry, const char *path, const json_t *request,
 			 uint32_t patience_ms)
 {
 	const uint64_t end_ms = command_steady_ms() + patience_ms;
 	json_t *reply = ask_member(retry, retry->turn, path, request);
 
-	while (admin_retry_is_unavailable(retry) && !command_is_interrupted()) {
+	while (!reply && (!request || admin_retry_is_unavailable(retry)) &&
+	       !command_is_interrupted()) {
 		retry->ctl->pause(retry->ctl, PAUSE_MS);
 		admin_retry_turn(retry);
 		reply = ask_member(retry, retry->turn, path, request);
@@ -142,4 +128,14 @@ json_t *admin_retry_post(struct admin_retry *retry, const char *path, const json
 			break;
 	}
 	return reply;
+}
+
+enum ctl_exit admin_retry_get(struct admin_retry *retry, const char *path, json_t **reply)
+{
+	*reply = admin_retry_send(retry, path, NULL, ADMIN_RETRY_MS);
+	if (*reply)
+		return CTL_OK;
+	if (command_is_interrupted())
+		return command_fail(retry->ctl, CTL_ERROR, "interrupted by a signal");
+	return admin_get(retry->ctl, path, reply);
 }

@@ -42,13 +42,13 @@ json_t *admin_retry_ask(struct admin_retry *retry, uint32_t index, const char *p
 /* Like admin_get(), but it fails only after ADMIN_RETRY_MS, or when a transfer is interrupted. */
 enum ctl_exit admin_retry_get(struct admin_retry *retry, const char *path, json_t **reply);
 
-/* POSTs a request that is safe to repeat, and prints nothing. Returns the reply, or NULL.
- * If the member is unavailable, the request is repeated at least once, and until 'patience_ms' is over.
+/* Asks as admin_link_ask() does. It repeats a GET after any failure, and a POST while the member is
+ * unavailable: at least once, and until 'patience_ms' is over.
  */
-json_t *admin_retry_post(struct admin_retry *retry, const char *path, const json_t *request,
+json_t *admin_retry_send(struct admin_retry *retry, const char *path, const json_t *request,
 			 uint32_t patience_ms);
 
-/* Returns whether admin_retry_post() has failed for another reason than a refusal. */
+/* Returns whether admin_retry_send() has failed for another reason than a refusal. */
 bool admin_retry_is_unavailable(const struct admin_retry *retry);
 
 /* Turns to the next address at which a member of the same cluster serves, or else back to ctl->admin. */

@@ -90,7 +90,7 @@ static json_t *ask_for_room(const struct room_check *check, struct admin_retry *
 		json_pack("{sb so so}", "move", may_move, "bytes",
 			  amounts_json(check->bytes, check->partition_count, ROOM_CHECK_SCALE),
 			  "entries", amounts_json(check->entries, check->partition_count, 1));
-	json_t *answer = request ? admin_retry_post(retry, "/v1/cluster/restore-room", request,
+	json_t *answer = request ? admin_retry_send(retry, "/v1/cluster/restore-room", request,
 						    ADMIN_RETRY_MS)
 				 : NULL;
 

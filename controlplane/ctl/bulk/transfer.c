@@ -111,7 +111,7 @@ static bool notify_of_restore(struct admin_retry *retry)
 {
 	json_t *request = json_object();
 	json_t *reply =
-		request ? admin_retry_post(retry, "/v1/cluster/restore-notice", request, 0) : NULL;
+		request ? admin_retry_send(retry, "/v1/cluster/restore-notice", request, 0) : NULL;
 	const bool is_taken = reply;
 
 	json_decref(request);
