@@ -8,14 +8,12 @@
 #include <linux/in6.h>
 #include <net/if.h>
 #include <netinet/in.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "controlplane/util/deadline.h"
-#include "storage/base/thread_start.h"
+#include "controlplane/util/timed_job.h"
 
 #define LOOKUPS_MS 5000u /* for all names of cluster.join together */
 #define VARIABLE_PREFIX "env:"
@@ -326,44 +324,36 @@ static uint32_t resolve_address(struct options *options, const struct machine *m
 
 /* ---- this host's entry of cluster.join ---- */
 
-/* The resolver cannot be interrupted, so a thread asks it. Whoever is done last frees this. */
 struct lookup {
+	struct timed_job job;
 	char name[OPTION_HOST_SIZE];
 	struct node_address found[OPTION_ENDPOINT_COUNT_MAX];
 	int count;
-	atomic_bool is_one_done;
 };
 
-static void *run_lookup(void *argument)
+static void run_lookup(void *argument)
 {
 	struct lookup *lookup = argument;
 
 	lookup->count =
 		node_address_look_up(lookup->name, lookup->found, OPTION_ENDPOINT_COUNT_MAX);
-	if (atomic_exchange(&lookup->is_one_done, true))
-		free(lookup);
-	return NULL;
 }
 
 static int look_up_in_time(const char *name, struct node_address *addresses, uint32_t ms_max)
 {
-	const struct timespec until = deadline_after_ms(ms_max);
 	struct lookup *lookup = calloc(1, sizeof(*lookup));
-	pthread_t thread;
-	int count;
+	int count = 0;
 
 	if (!lookup)
 		return 0;
 	snprintf(lookup->name, sizeof(lookup->name), "%s", name);
-	if (thread_start(&thread, run_lookup, lookup) == 0) {
-		if (pthread_clockjoin_np(thread, NULL, CLOCK_MONOTONIC, &until) != 0)
-			pthread_detach(thread);
-		if (!atomic_exchange(&lookup->is_one_done, true))
-			return 0;
+	if (!timed_job_start(&lookup->job, run_lookup, free))
+		return 0;
+	if (timed_job_wait(&lookup->job, deadline_after_ms(ms_max))) {
+		memcpy(addresses, lookup->found, sizeof(lookup->found));
+		count = lookup->count;
 	}
-	memcpy(addresses, lookup->found, sizeof(lookup->found));
-	count = lookup->count;
-	free(lookup);
+	timed_job_release(&lookup->job);
 	return count;
 }
 

@@ -5,27 +5,22 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netdb.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/join/seeds.h"
-#include "controlplane/util/deadline.h"
-#include "storage/base/thread_start.h"
+#include "controlplane/util/timed_job.h"
 
 /* The addresses of IPv4 come first, so there has to be room for those of all members. */
 #define ADDRESSES_OF_NAME_MAX (NODE_COUNT_MAX + OPTION_ENDPOINT_COUNT_MAX)
 
-/* One look at all names. Two have it, the control thread and its own; the last one frees it. */
+/* A round looks all names up once. */
 struct round {
+	struct timed_job job;
 	struct option_endpoints join;
 	int family;                         /* of the node's own bus address */
 	char failed[OPTION_HOST_SIZE + 64]; /* a name that is not known, and why; "" = none */
-	pthread_mutex_t lock;
-	pthread_cond_t changed;
-	bool has_ended;
-	uint32_t holders;
 };
 
 struct seed_lookup {
@@ -37,20 +32,6 @@ struct seed_lookup {
 	struct option_endpoints told;
 	bool has_failed; /* the last round did not resolve all names */
 };
-
-static void release(struct round *round)
-{
-	bool is_last;
-
-	pthread_mutex_lock(&round->lock);
-	is_last = --round->holders == 0;
-	pthread_mutex_unlock(&round->lock);
-	if (!is_last)
-		return;
-	pthread_cond_destroy(&round->changed);
-	pthread_mutex_destroy(&round->lock);
-	free(round);
-}
 
 static void add_address(struct option_endpoints *join, struct node_address address)
 {
@@ -86,28 +67,12 @@ static void look_up(struct round *round, const struct option_host *host)
 	}
 }
 
-static void *run_round(void *argument)
+static void run_round(void *argument)
 {
 	struct round *round = argument;
 
 	for (uint32_t i = 0; i < round->join.host_count; i++)
 		look_up(round, &round->join.hosts[i]);
-	pthread_mutex_lock(&round->lock);
-	round->has_ended = true;
-	pthread_cond_signal(&round->changed);
-	pthread_mutex_unlock(&round->lock);
-	release(round);
-	return NULL;
-}
-
-static int start_thread(struct round *round)
-{
-	pthread_t thread;
-	int error = thread_start(&thread, run_round, round);
-
-	if (error == 0)
-		pthread_detach(thread);
-	return error;
 }
 
 /* NULL when there is no memory, or no thread. */
@@ -115,7 +80,6 @@ static struct round *begin_round(const struct options *options)
 {
 	const struct option_endpoints *join = &options->cluster_join;
 	struct round *round = calloc(1, sizeof(*round));
-	pthread_condattr_t attributes;
 
 	if (!round)
 		return NULL;
@@ -123,32 +87,7 @@ static struct round *begin_round(const struct options *options)
 	round->family = node_address_family(&options->cluster_advertise);
 	round->join.count -= join->resolved_count;
 	round->join.resolved_count = round->join.resolved_host_count = 0;
-	pthread_mutex_init(&round->lock, NULL);
-	pthread_condattr_init(&attributes);
-	pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-	pthread_cond_init(&round->changed, &attributes);
-	pthread_condattr_destroy(&attributes);
-	round->holders = 2;
-	if (start_thread(round) == 0)
-		return round;
-	round->holders = 1;
-	release(round);
-	return NULL;
-}
-
-/* Whether it has ended, after 'ms_max' at most. */
-static bool wait_for(struct round *round, uint32_t ms_max)
-{
-	const struct timespec until = deadline_after_ms(ms_max);
-	bool has_ended;
-
-	pthread_mutex_lock(&round->lock);
-	while (!round->has_ended &&
-	       pthread_cond_timedwait(&round->changed, &round->lock, &until) == 0)
-		;
-	has_ended = round->has_ended;
-	pthread_mutex_unlock(&round->lock);
-	return has_ended;
+	return timed_job_start(&round->job, run_round, free) ? round : NULL;
 }
 
 void seed_lookup_first(struct options *options, const struct log *log)
@@ -157,13 +96,13 @@ void seed_lookup_first(struct options *options, const struct log *log)
 
 	if (!round)
 		return;
-	if (wait_for(round, SEED_LOOKUP_START_MS))
+	if (timed_job_wait(&round->job, deadline_after_ms(SEED_LOOKUP_START_MS)))
 		options->cluster_join = round->join;
 	else
 		log_warning(log, "cluster",
 			    "could not resolve the names in cluster.join in time: the node starts "
 			    "and keeps trying; check the name server");
-	release(round);
+	timed_job_release(&round->job);
 }
 
 /* ---- later rounds ---- */
@@ -187,7 +126,7 @@ static void finish_round(struct seed_lookup *lookup)
 	struct node_address seeds[GOSSIP_SEED_COUNT_MAX];
 	struct round *round = lookup->round;
 
-	if (!wait_for(round, 0))
+	if (!timed_job_wait(&round->job, deadline_after_ms(0)))
 		return;
 	if (round->failed[0] && !lookup->has_failed)
 		log_info(lookup->log, "cluster",
@@ -199,7 +138,7 @@ static void finish_round(struct seed_lookup *lookup)
 		cluster_offer_seeds(lookup->cluster, seeds, seeds_of(lookup, &round->join, seeds),
 				    !lookup->has_failed);
 	}
-	release(round);
+	timed_job_release(&round->job);
 	lookup->round = NULL;
 }
 
@@ -247,6 +186,6 @@ void seed_lookup_stop(struct seed_lookup *lookup)
 	if (lookup->timer)
 		event_free(lookup->timer);
 	if (lookup->round)
-		release(lookup->round);
+		timed_job_release(&lookup->round->job);
 	free(lookup);
 }

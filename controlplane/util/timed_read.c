@@ -5,27 +5,22 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <pthread.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "controlplane/util/deadline.h"
 #include "controlplane/util/pipe_copy.h"
-#include "storage/base/thread_start.h"
+#include "controlplane/util/timed_job.h"
 
 struct reading {
+	struct timed_job job;
 	struct reading *next; /* in 'ahead' */
-	pthread_t thread;
 	char *path;
 	struct timespec until; /* of CLOCK_MONOTONIC */
 	size_t size_max;
 	ssize_t result;
 	struct stat about;
-	pthread_mutex_t lock;
-	bool has_ended; /* under the lock, as what follows */
-	bool is_left;   /* to its thread, which then frees it */
 	uint8_t bytes[];
 };
 
@@ -55,32 +50,25 @@ static ssize_t read_whole(struct reading *reading, int fd)
 	return -EFBIG;
 }
 
-static void free_reading(struct reading *reading)
+static void free_reading(void *argument)
 {
-	pthread_mutex_destroy(&reading->lock);
+	struct reading *reading = argument;
+
 	explicit_bzero(reading->bytes, reading->size_max + 1);
 	free(reading->path);
 	free(reading);
 }
 
-static void *read_file(void *argument)
+static void read_file(void *argument)
 {
 	struct reading *reading = argument;
 	int fd = pipe_copy_take(reading->path);
-	bool is_left;
 
 	if (fd < 0)
 		fd = open(reading->path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 	reading->result = fd < 0 ? -errno : read_whole(reading, fd);
 	if (fd >= 0)
 		close(fd);
-	pthread_mutex_lock(&reading->lock);
-	reading->has_ended = true;
-	is_left = reading->is_left;
-	pthread_mutex_unlock(&reading->lock);
-	if (is_left)
-		free_reading(reading);
-	return NULL;
 }
 
 /* Returns NULL if there is no memory, or no thread. */
@@ -90,30 +78,13 @@ static struct reading *begin_reading(const char *path, size_t size_max, uint32_t
 
 	if (!reading)
 		return NULL;
-	pthread_mutex_init(&reading->lock, NULL);
 	reading->path = strdup(path);
 	reading->size_max = size_max;
 	reading->until = deadline_after_ms(ms_max);
-	if (reading->path && thread_start(&reading->thread, read_file, reading) == 0)
-		return reading;
+	if (reading->path)
+		return timed_job_start(&reading->job, read_file, free_reading) ? reading : NULL;
 	free_reading(reading);
 	return NULL;
-}
-
-/* Whether the thread has ended in time; else the reading is its own from here on. */
-static bool wait_for(struct reading *reading)
-{
-	const struct timespec until = reading->until;
-	bool has_ended;
-
-	if (pthread_clockjoin_np(reading->thread, NULL, CLOCK_MONOTONIC, &until) == 0)
-		return true;
-	pthread_detach(reading->thread);
-	pthread_mutex_lock(&reading->lock);
-	has_ended = reading->has_ended;
-	reading->is_left = !has_ended;
-	pthread_mutex_unlock(&reading->lock);
-	return has_ended;
 }
 
 static struct reading *take_ahead(const char *path, size_t size_max)
@@ -134,19 +105,19 @@ ssize_t timed_read(const char *path, void *bytes, size_t size_max, uint32_t ms_m
 {
 	struct reading *reading =
 		take_ahead(path, size_max) ?: begin_reading(path, size_max, ms_max);
-	ssize_t result;
+	ssize_t result = -ETIMEDOUT;
 
 	if (!reading)
 		return -ENOMEM;
-	if (!wait_for(reading))
-		return -ETIMEDOUT;
-	result = reading->result;
-	*about = reading->about;
+	if (timed_job_wait(&reading->job, reading->until)) {
+		result = reading->result;
+		*about = reading->about;
+	}
 	if (result > 0)
 		memcpy(bytes, reading->bytes, (size_t)result);
 	if (result > 0 && S_ISFIFO(about->st_mode))
 		pipe_copy_keep(path, bytes, (size_t)result);
-	free_reading(reading);
+	timed_job_release(&reading->job);
 	return result;
 }
 
@@ -162,14 +133,12 @@ void timed_read_ahead(const char *path, size_t size_max, uint32_t ms_max)
 
 bool timed_read_is_ready(void)
 {
-	bool is_ready = true;
-
 	for (struct reading *reading = ahead; reading; reading = reading->next) {
-		pthread_mutex_lock(&reading->lock);
-		is_ready &= reading->has_ended || deadline_ms_left(&reading->until) == 0;
-		pthread_mutex_unlock(&reading->lock);
+		if (!timed_job_wait(&reading->job, deadline_after_ms(0)) &&
+		    deadline_ms_left(&reading->until) > 0)
+			return false;
 	}
-	return is_ready;
+	return true;
 }
 
 void timed_read_forget(void)
@@ -178,7 +147,7 @@ void timed_read_forget(void)
 		struct reading *reading = ahead;
 
 		ahead = reading->next;
-		if (wait_for(reading))
-			free_reading(reading);
+		timed_job_wait(&reading->job, reading->until);
+		timed_job_release(&reading->job);
 	}
 }
