@@ -14,6 +14,8 @@
 #define WORDS_SOURCE "--memcached"
 #define LINE_SIZE 1024u
 #define LINES_MAX 10000u
+/* A file of this size has too many lines, or one that is too long. */
+#define READ_SIZE (LINES_MAX * LINE_SIZE + 1)
 #define LINE_WORDS_MAX 64
 #define LIST_SIZE 1024u
 
@@ -370,39 +372,30 @@ static void read_line(struct translation *t, char *line)
 		read_words(t, count, words);
 }
 
-/* Like fgets(), but a CR also ends a line, with or without an LF. */
-static bool get_line(char line[LINE_SIZE], FILE *file)
-{
-	size_t size = 0;
-	int byte = 0;
-
-	while (byte != '\n' && size < LINE_SIZE - 1 && (byte = getc(file)) != EOF) {
-		if (byte == '\r' && (byte = getc(file)) != '\n') {
-			ungetc(byte, file);
-			byte = '\n';
-		}
-		line[size++] = (char)byte;
-	}
-	line[size] = '\0';
-	return size > 0;
-}
-
 static void read_file(struct translation *t, const char *path)
 {
 	FILE *file = pipe_copy_fopen(path);
-	char line[LINE_SIZE];
+	char *text = file ? calloc(1, READ_SIZE + 1) : NULL;
+	const size_t size = text ? fread(text, 1, READ_SIZE, file) : 0;
 
 	t->origin = (struct option_origin){ path, 0 };
-	while (file && get_line(line, file)) {
-		if (++t->origin.line > LINES_MAX || (!strchr(line, '\n') && !feof(file))) {
+	if (!text || ferror(file))
+		refuse(t, "cannot read the file", strerror(errno));
+	text_file_mend_line_ends(text, size);
+	for (size_t at = 0, length; at < size; at += length + 1) {
+		char *line = text + at, *end = memchr(line, '\n', size - at);
+
+		length = end ? (size_t)(end - line) : size - at;
+		line[length] = '\0';
+		if (++t->origin.line > LINES_MAX || length >= LINE_SIZE ||
+		    (end && strlen(line) < length)) {
 			refuse(t, "the line or the file is too long, or no text",
 			       "is it the right file?");
 			break;
 		}
 		read_line(t, line);
 	}
-	if (!file || ferror(file))
-		refuse(t, "cannot read the file", strerror(errno));
+	free(text);
 	if (file)
 		fclose(file);
 }

@@ -18,11 +18,6 @@ static bool is_one_of(const char *text, const char *const *words)
 
 /* ---- names and paths ---- */
 
-bool option_doubt_is_pasted(const char *text)
-{
-	return text_file_is_pasted(text, strlen(text));
-}
-
 /* What YAML, Python, Ruby, Go and JavaScript print for no value, and for yes and no. */
 static bool says_no_text(const char *text)
 {
@@ -47,7 +42,7 @@ static const char *doubt_any_text(const char *text, enum option_form form)
 		return NULL;
 	if (strchr(text, '$') || strstr(text, "{{") || strncmp(text, "~/", 2) == 0)
 		return "godwitd does not replace variables or '~': write what they stand for";
-	if (option_doubt_is_pasted(text))
+	if (text_file_is_pasted(text, size))
 		return "an invisible character or a typographic quotation mark is part of it: type "
 		       "it anew";
 	if (text[0] == ' ' || text[size - 1] == ' ')

@@ -11,7 +11,4 @@
 const char *option_doubt(const struct option *option, const char *text, enum option_form form,
 			 const void *value);
 
-/* Whether 'text' has what comes with copying from a page: a no-break space, a character without width, a typographic quotation mark. */
-bool option_doubt_is_pasted(const char *text);
-
 #endif

@@ -13,6 +13,7 @@
 #include "controlplane/config/option_value.h"
 #include "controlplane/membership/node.h"
 #include "controlplane/util/spelling.h"
+#include "controlplane/util/text_file.h"
 #include "controlplane/util/token_bucket.h"
 #include "dataplane/wire/wire_format.h"
 #include "storage/large_value.h"
@@ -632,7 +633,7 @@ void options_refuse_unknown(struct options *options, const char *key, FILE *erro
 	options_note_mistake(options, nearest ? nearest : key);
 	options_print_visibly(key, errors);
 	fputs(": unknown key; ", errors);
-	if (option_doubt_is_pasted(key))
+	if (text_file_is_pasted(key, strlen(key)))
 		fputs("it has an invisible character or a typographic quotation mark; ", errors);
 	if (nearest)
 		fprintf(errors, "did you mean %s? ", nearest);
@@ -646,7 +647,7 @@ static void refuse_value(const char *key, const char *text, FILE *errors)
 	fprintf(errors, "%s: expected %s, not '", key, options_expected(key, expected));
 	if (options_print_visibly(text, errors))
 		fputs("': it has a control character\n", errors);
-	else if (option_doubt_is_pasted(text))
+	else if (text_file_is_pasted(text, strlen(text)))
 		fputs("': it has an invisible character or a typographic quotation mark\n", errors);
 	else if (strcasestr(text, "fe80:") || (strchr(text, '%') && strstr(text, "::")))
 		fputs("': " NODE_ADDRESS_TEXT_LINK_LOCAL "\n", errors);
