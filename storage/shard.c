@@ -336,14 +336,16 @@ uint32_t shard_remove_all(struct shard *shard, struct partition *partition, stru
 {
 	uint32_t removed = 0;
 
+	if (count == 0)
+		return 0;
+	partition_set_tidying(partition, true);
 	for (uint32_t i = 0; i < count; i++) {
 		if (unlikely(item_is_manifest(items[i])))
 			large_reads_forget(shard, partition, large_manifest_of(items[i]).id);
-		partition_set_tidying(partition, true);
 		remove_item(shard, partition, items[i], shard_digest_of(shard, items[i]));
-		partition_set_tidying(partition, false);
 		removed += !(item_flags(items[i]) & ITEM_TOMBSTONE);
 	}
+	partition_set_tidying(partition, false);
 	return removed;
 }
 
@@ -434,13 +436,12 @@ enum status shard_refusal(const struct shard *shard)
 {
 	/* Whichever worker of a cache holds the slabs evicts, also for a worker that has no item. */
 	if ((shard->policy == EVICTION_ON && item_memory_slab_count(shard->memory) > 0) ||
-	    shard_is_sweeping(shard) || shard->loan.awaits_compaction ||
-	    item_pool_will_free_slab(shard->pool) || item_memory_is_returning(shard->memory))
+	    shard->loan.awaits_compaction || item_pool_will_free_slab(shard->pool) ||
+	    item_memory_is_returning(shard->memory) ||
+	    shard->retired_bytes + shard->held_bytes + large_reads_bytes(shard->reads) >=
+		    shard->refused_size)
 		return STATUS_RETRY;
-	return shard->retired_bytes + shard->held_bytes + large_reads_bytes(shard->reads) >=
-			       shard->refused_size
-		       ? STATUS_RETRY
-		       : STATUS_NO_SPACE;
+	return shard_retry_if_sweeping(shard, STATUS_NO_SPACE);
 }
 
 void shard_item_discard(struct shard *shard, struct item *item)
@@ -479,11 +480,11 @@ enum status shard_insert_item(struct shard *shard, struct partition *partition,
 
 	item->slot = partition_slot_take(partition);
 	if (item->slot == SLOT_NONE)
-		return shard_is_sweeping(shard) ? STATUS_RETRY : STATUS_NO_SPACE;
+		return shard_retry_if_sweeping(shard, STATUS_NO_SPACE);
 	status = index_insert(shard->index, key, position, item, &locator);
 	if (status != STATUS_OK) {
 		partition_slot_return(partition, item->slot);
-		return shard_is_sweeping(shard) ? STATUS_RETRY : status;
+		return shard_retry_if_sweeping(shard, status);
 	}
 	partition_slot_link(partition, item, locator);
 	partition_note_put(partition, item, NULL);

@@ -56,7 +56,7 @@ enum status shard_loan_room(const struct shard *shard, uint32_t size)
 	if (is_restoring(shard) &&
 	    bytes_requested(shard) + size <= bytes_allowed(shard) + SHARD_LOAN_RESTORE_BYTES)
 		return STATUS_OK;
-	return shard_is_sweeping(shard) ? STATUS_RETRY : STATUS_NO_SPACE;
+	return shard_retry_if_sweeping(shard, STATUS_NO_SPACE);
 }
 
 bool shard_loan_admit_script(struct shard *shard)

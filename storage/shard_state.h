@@ -190,6 +190,12 @@ static inline bool shard_is_sweeping(const struct shard *shard)
 	return shard->flushes.left > 0 || shard->hidden.left > 0;
 }
 
+/* Turns a write's 'refusal' into STATUS_RETRY while a sweep may still make room for it. */
+static inline enum status shard_retry_if_sweeping(const struct shard *shard, enum status refusal)
+{
+	return shard_is_sweeping(shard) ? STATUS_RETRY : refusal;
+}
+
 /* --- shard_background.c --- */
 
 /* Moves the entries of a few more items to the larger table. Returns the slots passed. */
