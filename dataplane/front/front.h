@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* This is the front's contract with the code that assembles and watches a node. A front serves the
- * TCP connections of one thread. Protocols plug in through front_dialect.h. All other headers of
- * this folder are private.
+ * TCP connections of one thread. Protocols plug in through front_dialect.h and front_large.h.
+ * All other headers of this folder are private.
  *
  * The control thread creates and destroys fronts. Each section says what other threads may do.
  */

@@ -8,7 +8,7 @@
 #define DATAPLANE_FRONT_FRONT_HOST_H
 
 #include "dataplane/core/core_state.h"
-#include "dataplane/front/front_dialect.h"
+#include "dataplane/front/front_large.h"
 
 /* Completes a host whose fields above 'proxy' are set. Returns 0 or -ENOMEM. front_host_fini() must
  * follow in both cases.

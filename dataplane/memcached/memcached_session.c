@@ -10,7 +10,7 @@
 #include <rte_branch_prediction.h>
 #include <sys/param.h>
 
-#include "dataplane/front/front_dialect.h"
+#include "dataplane/front/front_large.h"
 #include "dataplane/memcached/memcached_direct.h"
 #include "dataplane/memcached/memcached_expiry.h"
 #include "dataplane/memcached/memcached_login.h"

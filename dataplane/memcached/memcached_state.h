@@ -7,7 +7,7 @@
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_STATE_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_STATE_H
 
-#include "dataplane/front/front_dialect.h"
+#include "dataplane/front/front_large.h"
 #include "dataplane/memcached/memcached_counters.h"
 #include "dataplane/memcached/memcached_listing.h"
 #include "dataplane/memcached/memcached_parser.h"

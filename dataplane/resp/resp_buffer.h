@@ -7,7 +7,7 @@
 #ifndef DATAPLANE_RESP_RESP_BUFFER_H
 #define DATAPLANE_RESP_RESP_BUFFER_H
 
-#include "dataplane/front/front_dialect.h"
+#include "dataplane/front/front_large.h"
 
 /* A buffer grows as bytes are added. It is all zero at first. */
 struct resp_buffer {

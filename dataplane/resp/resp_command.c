@@ -8,7 +8,7 @@
 
 #include <math.h>
 
-#include "dataplane/front/front_dialect.h"
+#include "dataplane/front/front_large.h"
 #include "dataplane/resp/resp_float.h"
 #include "dataplane/resp/resp_node.h"
 #include "dataplane/resp/resp_rule_table.h"

@@ -7,7 +7,7 @@
  */
 #include "dataplane/resp/resp_fetch.h"
 
-#include "dataplane/front/front_dialect.h"
+#include "dataplane/front/front_large.h"
 #include "dataplane/resp/resp_task.h"
 #include "dataplane/resp/resp_update.h"
 

@@ -9,7 +9,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "dataplane/front/front_dialect.h"
+#include "dataplane/front/front_large.h"
 
 static_assert(DECIMAL_SIZE_MAX + 3 <= RESP_HEAD_SIZE_MAX, "a mark, a number and CRLF");
 
