@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Finds out which partitions, items and members the node has at present. */
+#include "controlplane/snapshot/scheduler_state.h"
+
+#include <rte_common.h>
+
+#include "controlplane/migration/copies/last_copy.h"
+#include "dataplane/inspect/inspect_shard.h"
+
+uint64_t scheduler_version_of(const struct snapshot_scheduler *scheduler, uint32_t partition)
+{
+	return partition_version(dataplane_partition(scheduler->options.dataplane, partition));
+}
+
+/* The file notes the new epoch before the node takes a partition back. Otherwise it would look
+ * stale after a second crash.
+ */
+static struct snapshot_tenure find_tenure(const struct snapshot_scheduler *scheduler, uint32_t p)
+{
+	const struct snapshot_partition *row = snapshot_restore_row(scheduler->options.restore, p);
+	const struct gossip *gossip = cluster_gossip(scheduler->options.cluster);
+	uint32_t breaks =
+		dataplane_drops(scheduler->options.dataplane, p) + scheduler->departures[p];
+	bool is_held = partition_set_has(cluster_held(scheduler->options.cluster), p);
+	bool is_owned = gossip_is_joined(gossip) &&
+			cluster_table_owner(cluster_owners(scheduler->options.cluster), p) ==
+				gossip_self(gossip)->id;
+	uint32_t epoch = cluster_table_epoch(cluster_owners(scheduler->options.cluster), p);
+
+	if (row)
+		return (struct snapshot_tenure){ row->epoch, row->epoch_last, breaks };
+	if (snapshot_restore_is_old(scheduler->options.restore, p) && !is_held)
+		return (struct snapshot_tenure){ 0 };
+	/* In the middle of a hand-over, which may still fail. Either the map or the service changes first. */
+	if (is_held != is_owned && scheduler->ledger.present[p].epoch_last != 0 &&
+	    scheduler->ledger.present[p].breaks == breaks)
+		return scheduler->ledger.present[p];
+	if (is_held && is_owned)
+		return (struct snapshot_tenure){ epoch, epoch, breaks };
+	if (!last_copy_is_here(scheduler->options.copies, scheduler->options.cluster, p,
+			       scheduler->is_stopped))
+		return (struct snapshot_tenure){ 0 };
+	/* The map may already have a later epoch than this copy. With that epoch the row would rank above newer ones. */
+	return (struct snapshot_tenure){
+		RTE_MIN(RTE_MAX(version_epoch(scheduler_version_of(scheduler, p)), 1u), epoch),
+		epoch, breaks
+	};
+}
+
+bool scheduler_look_at_partitions(struct snapshot_scheduler *scheduler)
+{
+	const struct gossip *gossip = cluster_gossip(scheduler->options.cluster);
+	bool counts_departures = !scheduler->save || scheduler->is_confirmed, has_moved = false;
+
+	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
+		struct snapshot_tenure *known = &scheduler->ledger.present[p];
+		const struct snapshot_tenure found = find_tenure(scheduler, p);
+
+		if (found.epoch != 0 || counts_departures)
+			has_moved |= (known->epoch == 0) != (found.epoch == 0) ||
+				     known->breaks != found.breaks;
+		if (found.epoch != known->epoch)
+			scheduler->has_save_due[p] =
+				manager_view(scheduler->options.copies, p).has_save_due;
+		scheduler->departures[p] += known->epoch != 0 && found.epoch == 0;
+		*known = found;
+		if (cluster_table_owner(cluster_owners(scheduler->options.cluster), p) !=
+		    gossip_self(gossip)->id)
+			scheduler->givers[p] =
+				cluster_table_owner(cluster_owners(scheduler->options.cluster), p);
+	}
+	return has_moved;
+}
+
+bool scheduler_look_at_members(struct snapshot_scheduler *scheduler)
+{
+	const struct membership *members = cluster_members(scheduler->options.cluster);
+	bool has_come = false, has_gone = false;
+
+	for (uint32_t i = 1; i < membership_index_end(members); i++) {
+		const struct member *member = membership_at(members, i);
+		uint64_t id = member_is_counted(member) ? member->node.id : 0;
+		bool is_awaited = member && member_may_serve_again(member);
+
+		has_come |= id != 0 && id != scheduler->member_ids[i];
+		has_gone |= scheduler->is_awaited[i] && !is_awaited;
+		scheduler->member_ids[i] = id;
+		scheduler->is_awaited[i] = is_awaited;
+	}
+	scheduler->member_changes += has_come || has_gone;
+	return has_come;
+}
+
+/* Whether the node has items that it has not loaded: it serves them, or keeps their last copy. */
+static bool has_new_items(const struct snapshot_scheduler *scheduler)
+{
+	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
+		if (!snapshot_restore_row(scheduler->options.restore, p) &&
+		    find_tenure(scheduler, p).epoch_last != 0)
+			return true;
+	}
+	return !partition_set_is_empty(cluster_held(scheduler->options.cluster));
+}
+
+bool scheduler_is_waiting(const struct snapshot_scheduler *scheduler)
+{
+	const struct cluster *cluster = scheduler->options.cluster;
+
+	return !gossip_is_joined(cluster_gossip(cluster)) ||
+	       (!snapshot_restore_is_done(scheduler->options.restore) && !has_new_items(scheduler));
+}
+
+/* Whether the node has loaded a file, has not begun to serve, and that file is not there any more. */
+static bool must_rewrite(const struct snapshot_scheduler *scheduler)
+{
+	return scheduler->options.head.saved_ms != 0 &&
+	       scheduler->watch.presence != SNAPSHOT_IS_INTACT;
+}
+
+bool scheduler_may_save(const struct snapshot_scheduler *scheduler)
+{
+	return !scheduler_is_waiting(scheduler) || must_rewrite(scheduler);
+}
+
+bool scheduler_is_borrowed(const struct snapshot_scheduler *scheduler)
+{
+	return scheduler->options.is_of_member && scheduler->status.saves == 0;
+}
+
+bool scheduler_has_orphans(const struct snapshot_scheduler *scheduler)
+{
+	return snapshot_restore_orphans(scheduler->options.restore) > scheduler->orphans_kept ||
+	       (scheduler->options.is_loaded_in_part && scheduler->status.saves == 0) ||
+	       scheduler_is_borrowed(scheduler);
+}
