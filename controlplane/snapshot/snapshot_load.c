@@ -5,24 +5,16 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
-#include "controlplane/snapshot/snapshot_job.h"
-#include "controlplane/snapshot/snapshot_previous.h"
+#include "controlplane/snapshot/load_state.h"
 #include "dataplane/wire/wire_codec.h"
 #include "storage/large_value.h"
-#include "storage/record.h"
 
-/* Sections under way: as many as partitions take turns in a file, so that each worker has one. */
-#define BLOCK_COUNT 16u
-/* A running node reads so many sections, or so many bytes, and then has the workers apply them. */
-#define ROUND_BLOCK_COUNT 128u
-#define ROUND_SIZE (8u << 20)
 /* Records of a value in parts beside those that are full: two for its end, and the manifest. */
 #define LARGE_RECORDS_MORE 3u
 /* Bytes of such a value, at least: no datagram is so small. */
@@ -35,29 +27,6 @@
 #define ATTEMPTS_MAX 3u
 
 static_assert(LARGE_ROOM >= LARGE_PART_KEY_SIZE, "each fits");
-
-/* A section while its records are applied. */
-struct block {
-	struct snapshot_buffer buffer;
-	struct snapshot_buffer records; /* struct record, which point into the other two */
-	struct snapshot_buffer made;    /* keys of parts, manifests */
-	uint32_t record_count;
-	uint32_t made_count;
-	uint32_t attempts; /* without any success */
-	bool is_busy;
-	struct partition_command command;
-};
-
-struct load {
-	const struct snapshot_load_options *options;
-	struct snapshot_loaded *loaded;
-	bool is_full;
-	struct block blocks[BLOCK_COUNT];
-	const struct snapshot_partition
-		*rows[PARTITION_COUNT_MAX]; /* by partition; NULL = it is not wanted */
-	uint64_t seen[PARTITION_COUNT_MAX]; /* records */
-	struct partition_command commands[PARTITION_COUNT_MAX];
-};
 
 static bool is_cancelled(const struct load *load)
 {
@@ -88,7 +57,7 @@ fail(const struct load *load, enum snapshot_outcome outcome, const char *format,
 
 /* ---- records ---- */
 
-static struct record *add_record(struct block *block)
+struct record *load_add_record(struct block *block)
 {
 	struct record *record = (struct record *)(void *)block->records.bytes + block->record_count;
 
@@ -135,36 +104,36 @@ static void add_large(struct block *block, uint32_t partition, const struct snap
 
 		bytes = take_room(block);
 		write_part_key(bytes, partition, manifest.id, i);
-		*add_record(block) = (struct record){ .version = from->version,
-						      .key = bytes,
-						      .key_size = LARGE_PART_KEY_SIZE,
-						      .value = from->value + range.offset,
-						      .value_size = (uint16_t)range.size,
-						      .large = ITEM_PART };
+		*load_add_record(block) = (struct record){ .version = from->version,
+							   .key = bytes,
+							   .key_size = LARGE_PART_KEY_SIZE,
+							   .value = from->value + range.offset,
+							   .value_size = (uint16_t)range.size,
+							   .large = ITEM_PART };
 	}
 	bytes = take_room(block);
 	large_manifest_write(bytes, &manifest);
-	*add_record(block) = (struct record){ .version = from->version,
-					      .expires_at_ms = from->expires_at_ms,
-					      .client_flags = from->client_flags,
-					      .key = from->key,
-					      .key_size = from->key_size,
-					      .value = bytes,
-					      .value_size = LARGE_MANIFEST_SIZE,
-					      .large = ITEM_MANIFEST };
+	*load_add_record(block) = (struct record){ .version = from->version,
+						   .expires_at_ms = from->expires_at_ms,
+						   .client_flags = from->client_flags,
+						   .key = from->key,
+						   .key_size = from->key_size,
+						   .value = bytes,
+						   .value_size = LARGE_MANIFEST_SIZE,
+						   .large = ITEM_MANIFEST };
 	if (from->is_hash)
 		mark_as_hash(block, bytes + LARGE_MANIFEST_SIZE);
 }
 
 static void add_small(struct block *block, const struct snapshot_record *from)
 {
-	*add_record(block) = (struct record){ .version = from->version,
-					      .expires_at_ms = from->expires_at_ms,
-					      .client_flags = from->client_flags,
-					      .key = from->key,
-					      .key_size = from->key_size,
-					      .value = from->value,
-					      .value_size = (uint16_t)from->value_size };
+	*load_add_record(block) = (struct record){ .version = from->version,
+						   .expires_at_ms = from->expires_at_ms,
+						   .client_flags = from->client_flags,
+						   .key = from->key,
+						   .key_size = from->key_size,
+						   .value = from->value,
+						   .value_size = (uint16_t)from->value_size };
 }
 
 /* The record's head has been read, and is longer than extended metadata. So key and value move into
@@ -190,8 +159,7 @@ static bool is_large(const struct snapshot_load_options *options,
 	       (options->item_value_size_max != 0 && size > options->item_value_size_max);
 }
 
-/* Turns a Unix time of the file into one of the item clock. */
-static uint64_t item_time(const struct snapshot_load_options *options, uint64_t unix_ms)
+uint64_t load_item_time(const struct snapshot_load_options *options, uint64_t unix_ms)
 {
 	return snapshot_shift_time(unix_ms, -options->reader->head.clock.calendar_ahead_ms);
 }
@@ -200,7 +168,7 @@ static bool has_expired(const struct snapshot_load_options *options,
 			const struct snapshot_record *record)
 {
 	return record->expires_at_ms != 0 &&
-	       item_time(options, record->expires_at_ms) <= options->item_ms;
+	       load_item_time(options, record->expires_at_ms) <= options->item_ms;
 }
 
 static void add_item(struct load *load, struct block *block, const struct snapshot_partition *row,
@@ -213,7 +181,7 @@ static void add_item(struct load *load, struct block *block, const struct snapsh
 		load->loaded->expired++;
 		return;
 	}
-	record->expires_at_ms = item_time(load->options, record->expires_at_ms);
+	record->expires_at_ms = load_item_time(load->options, record->expires_at_ms);
 	if (is_large(load->options, record))
 		add_large(block, row->partition, record);
 	else if (record->is_hash)
@@ -232,8 +200,8 @@ static bool make_room(struct block *block, const struct snapshot_section *sectio
 	       snapshot_buffer_hold(&block->made, large * LARGE_ROOM);
 }
 
-static enum snapshot_outcome decode(struct load *load, struct block *block,
-				    const struct snapshot_section *section)
+enum snapshot_outcome load_decode(struct load *load, struct block *block,
+				  const struct snapshot_section *section)
 {
 	const struct snapshot_partition *row = load->rows[section->partition];
 	struct snapshot_record record;
@@ -259,7 +227,7 @@ static enum snapshot_outcome decode(struct load *load, struct block *block,
 
 /* ---- sections ---- */
 
-static void free_block(struct block *block)
+void load_free_block(struct block *block)
 {
 	free(block->buffer.bytes);
 	free(block->records.bytes);
@@ -267,7 +235,7 @@ static void free_block(struct block *block)
 	*block = (struct block){ 0 };
 }
 
-static void prepare_command(struct block *block, uint32_t partition)
+void load_prepare_command(struct block *block, uint32_t partition)
 {
 	block->command = (struct partition_command){
 		.kind = PARTITION_APPLY,
@@ -279,8 +247,7 @@ static void prepare_command(struct block *block, uint32_t partition)
 	block->is_busy = true;
 }
 
-/* Prepares the rest of a command that ended early, for want of memory. False: there will be no memory. */
-static bool try_again(const struct load *load, struct block *block)
+bool load_try_again(const struct load *load, struct block *block)
 {
 	struct partition_command *command = &block->command;
 
@@ -310,7 +277,7 @@ static enum snapshot_outcome wait_for_block(struct load *load, struct block *blo
 		while (!partition_command_is_done(command))
 			wait_a_moment(load);
 		load->loaded->items += count_items(command->records, command->records_applied);
-		block->is_busy = !command->is_ok && try_again(load, block);
+		block->is_busy = !command->is_ok && load_try_again(load, block);
 		if (block->is_busy)
 			submit(load, &block->command);
 	}
@@ -344,9 +311,9 @@ static enum snapshot_outcome load_section(struct load *load, struct block *block
 		return fail(load, SNAPSHOT_DAMAGED, "section %u makes no sense", section.number);
 	if (!load->rows[section.partition])
 		return SNAPSHOT_GOOD;
-	outcome = decode(load, block, &section);
+	outcome = load_decode(load, block, &section);
 	if (outcome == SNAPSHOT_GOOD && block->record_count > 0 && !load->is_full) {
-		prepare_command(block, section.partition);
+		load_prepare_command(block, section.partition);
 		/* The items of a full store can take a little more when they are loaded. That should not keep the node from starting. */
 		block->command.may_exceed = !load->options->is_evicting;
 		submit(load, &block->command);
@@ -402,8 +369,8 @@ static void apply_flushes(struct load *load)
 
 	for (uint32_t i = 0; i < info->row_count; i++) {
 		const struct snapshot_partition *row = &info->rows[i];
-		const struct record flush =
-			record_of_flush(row->version, item_time(load->options, row->flush_at_ms));
+		const struct record flush = record_of_flush(
+			row->version, load_item_time(load->options, row->flush_at_ms));
 		struct partition_command command = { .kind = PARTITION_APPLY,
 						     .partition = row->partition,
 						     .records = &flush,
@@ -550,173 +517,8 @@ enum snapshot_outcome snapshot_load(const struct snapshot_load_options *options,
 		load->rows[options->info->rows[i].partition] = &options->info->rows[i];
 	outcome = run(load);
 	for (uint32_t i = 0; i < BLOCK_COUNT; i++)
-		free_block(&load->blocks[i]);
+		load_free_block(&load->blocks[i]);
 	free(load);
 	loaded->took_ms = world_now_ms(options->world) - begun_ms;
 	return outcome;
-}
-
-/* ---- while the node runs: a job reads a round of sections, and then the control thread submits them ---- */
-
-struct snapshot_reload {
-	struct snapshot_load_options options;
-	struct snapshot_loaded loaded;
-	struct load load;
-	char path[PATH_MAX];
-	uint64_t id;
-	struct partition_set wanted;
-	struct partition_set failed;
-	uint32_t drops[PARTITION_COUNT_MAX]; /* dataplane_drops() at the beginning */
-	struct snapshot_job job;
-	struct snapshot_previous previous;
-	bool is_open;
-	enum snapshot_outcome outcome; /* GOOD while there may be more sections */
-	uint32_t next_flush;           /* the partition whose flush comes next */
-	struct block blocks[ROUND_BLOCK_COUNT];
-};
-
-/* Returns the bytes that it has read. */
-static uint32_t read_block(struct snapshot_reload *reload, struct block *block)
-{
-	struct snapshot_section section;
-
-	reload->outcome = snapshot_previous_next(&reload->previous, &section, &block->buffer);
-	if (reload->outcome != SNAPSHOT_GOOD)
-		return 0;
-	reload->load.rows[section.partition] = reload->previous.rows[section.partition];
-	if (decode(&reload->load, block, &section) != SNAPSHOT_GOOD)
-		partition_set_add(&reload->failed, section.partition);
-	else if (block->record_count > 0)
-		prepare_command(block, section.partition);
-	return section.size;
-}
-
-/* Puts the next flush that is yet to come into the block, if there is one. */
-static void read_flush(struct snapshot_reload *reload, struct block *block)
-{
-	while (reload->next_flush < PARTITION_COUNT_MAX && !block->is_busy) {
-		const struct snapshot_partition *row = reload->previous.rows[reload->next_flush++];
-
-		if (!row || row->flush_at_ms == 0)
-			continue;
-		if (!snapshot_buffer_hold(&block->records, sizeof(struct record))) {
-			partition_set_add(&reload->failed, row->partition);
-			continue;
-		}
-		*add_record(block) = record_of_flush(row->version,
-						     item_time(&reload->options, row->flush_at_ms));
-		prepare_command(block, row->partition);
-	}
-}
-
-static void read_round(void *context, struct reader *reader)
-{
-	struct snapshot_reload *reload = context;
-	uint64_t size = 0;
-
-	(void)reader;
-	if (!reload->is_open)
-		reload->outcome = snapshot_previous_open(&reload->previous, reload->path,
-							 reload->id, &reload->wanted);
-	reload->is_open = true;
-	for (uint32_t i = 0; i < ROUND_BLOCK_COUNT && size < ROUND_SIZE; i++) {
-		free_block(&reload->blocks[i]);
-		if (reload->outcome == SNAPSHOT_GOOD)
-			size += read_block(reload, &reload->blocks[i]);
-		else
-			read_flush(reload, &reload->blocks[i]);
-	}
-}
-
-static void step_block(struct snapshot_reload *reload, struct block *block)
-{
-	struct partition_command *command = &block->command;
-	struct dataplane *dataplane = reload->options.dataplane;
-
-	if (!command->is_submitted) {
-		if (dataplane_drops(dataplane, command->partition) !=
-		    reload->drops[command->partition])
-			block->is_busy = false;
-		else
-			command->is_submitted = dataplane_submit(dataplane, command) == 0;
-		return;
-	}
-	if (!partition_command_is_done(command))
-		return;
-	command->is_submitted = false;
-	block->is_busy = !command->is_ok && try_again(&reload->load, block);
-	if (command->is_ok || block->is_busy || reload->options.is_evicting)
-		return;
-	reload->load.is_full = true;
-	partition_set_add(&reload->failed, command->partition);
-}
-
-bool snapshot_reload_step(struct snapshot_reload *reload)
-{
-	bool is_busy = false;
-
-	if (reload->job.is_running && !snapshot_job_is_done(&reload->job))
-		return false;
-	snapshot_job_end(&reload->job);
-	for (struct block *block = reload->blocks; block < reload->blocks + ROUND_BLOCK_COUNT;
-	     block++) {
-		if (block->is_busy)
-			step_block(reload, block);
-		is_busy |= block->is_busy;
-	}
-	if (is_busy)
-		return false;
-	if (reload->next_flush == PARTITION_COUNT_MAX)
-		return true;
-	(void)snapshot_job_begin(&reload->job); /* without a thread, the next step tries again */
-	return false;
-}
-
-const struct snapshot_partition *snapshot_reload_row(const struct snapshot_reload *reload,
-						     uint32_t partition)
-{
-	return partition_set_has(&reload->failed, partition)
-		       ? NULL
-		       : snapshot_previous_row(&reload->previous, partition);
-}
-
-bool snapshot_reload_is_full(const struct snapshot_reload *reload)
-{
-	return reload->load.is_full;
-}
-
-struct snapshot_reload *snapshot_reload_begin(const struct snapshot_load_options *options,
-					      const char *path, uint64_t id,
-					      const struct partition_set *wanted)
-{
-	struct snapshot_reload *reload = calloc(1, sizeof(*reload));
-
-	if (!reload)
-		return NULL;
-	reload->options = *options;
-	reload->options.reader = &reload->previous.reader;
-	reload->load.options = &reload->options;
-	reload->load.loaded = &reload->loaded;
-	snprintf(reload->path, sizeof(reload->path), "%s", path);
-	reload->id = id;
-	reload->wanted = *wanted;
-	for (uint32_t p = partition_set_next(wanted, 0); p < PARTITION_COUNT_MAX;
-	     p = partition_set_next(wanted, p + 1))
-		reload->drops[p] = dataplane_drops(options->dataplane, p);
-	reload->job = (struct snapshot_job){ .work = read_round, .context = reload };
-	if (snapshot_job_begin(&reload->job) == 0)
-		return reload;
-	free(reload);
-	return NULL;
-}
-
-void snapshot_reload_destroy(struct snapshot_reload *reload)
-{
-	if (!reload)
-		return;
-	snapshot_job_end(&reload->job);
-	snapshot_previous_close(&reload->previous);
-	for (uint32_t i = 0; i < ROUND_BLOCK_COUNT; i++)
-		free_block(&reload->blocks[i]);
-	free(reload);
 }
