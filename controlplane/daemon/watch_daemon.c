@@ -28,6 +28,16 @@ static void tell_load(struct watch_daemon *daemon)
 			 });
 }
 
+/* Reads the first dialect's counter, because each one counts the refused clients of all. */
+static uint64_t count_refused_clients(const struct front_node *node)
+{
+	struct front_totals totals = { 0 };
+
+	if (node)
+		front_node_add_up(node, 0, &totals);
+	return totals.sums[FRONT_COUNT_CONNECTIONS_FULL];
+}
+
 static void look_at_health(struct watch_daemon *daemon, bool lacks_room_for_moves, uint32_t traits)
 {
 	const struct watch_daemon_options *o = &daemon->options;
@@ -41,7 +51,7 @@ static void look_at_health(struct watch_daemon *daemon, bool lacks_room_for_move
 		.traits = traits,
 		.refusals = front_daemon_refusals(o->front),
 		.is_stalled = node_watch_is_stalled(daemon->node),
-		.refuses_clients = node_watch_refuses_clients(daemon->node),
+		.refused_clients = count_refused_clients(front_daemon_node(o->front)),
 		.is_snapshot_failing = snapshot_daemon_is_failing(o->snapshots),
 		.lacks_room_for_moves = lacks_room_for_moves,
 		.now_ms = world_now_ms(o->facts.world),

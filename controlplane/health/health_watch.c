@@ -416,7 +416,7 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 	look_at_room(watch, source, &health);
 	look_at_port(watch, source, &health);
 	outcome_watch_look(&watch->outcomes, source->cluster, source->dataplane, watch->port_missed,
-			   source->refuses_clients, &health);
+			   source->refused_clients, &health);
 	look_at_cluster(source, &health);
 	look_at_handover(source, &health);
 	placement_collect_lack(source->cluster, &health);

@@ -106,8 +106,8 @@ struct health_source {
 	uint32_t counted_troubles; /* This is the result of node_watch_troubles(). */
 	uint32_t traits;           /* These are bits of enum node_trait. */
 	struct node_refusals refusals;
+	uint64_t refused_clients; /* So many TCP clients have ever found no free connection. */
 	bool is_stalled;
-	bool refuses_clients; /* This is the result of node_watch_refuses_clients(). */
 	bool is_snapshot_failing;
 	bool lacks_room_for_moves; /* This is the result of rebalance_driver_lacks_room(). */
 	uint64_t now_ms;

@@ -75,9 +75,6 @@ uint64_t node_watch_stalled_ms(const struct node_watch *watch);
 /* Returns the bits of node_health.troubles that follow from the counters at the last sample. */
 uint32_t node_watch_troubles(const struct node_watch *watch);
 
-/* Returns whether a TCP client has found no free connection between the last two samples. */
-bool node_watch_refuses_clients(const struct node_watch *watch);
-
 /* Returns whether the workers have been busy for a while, and the node could have more of them. */
 bool node_watch_lacks_workers(const struct node_watch *watch, uint32_t free_cpus);
 

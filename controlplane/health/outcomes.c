@@ -70,7 +70,7 @@ static void add_second(struct outcome_history *history, int64_t requests, int64_
 }
 
 void outcome_watch_judge_self(struct outcome_watch *watch, const struct core_counters *sums,
-			      uint64_t port_missed, bool refuses_clients)
+			      uint64_t port_missed, uint64_t refused_clients)
 {
 	uint64_t operations = 0, cost = COST_REPEATED * port_missed;
 
@@ -81,9 +81,10 @@ void outcome_watch_judge_self(struct outcome_watch *watch, const struct core_cou
 		operations += sums->values[i];
 	operations += sums->values[COUNT_FORWARD_REPLIES];
 	add_second(&watch->histories[0], (int64_t)(operations - watch->operations),
-		   (int64_t)(cost - watch->cost), refuses_clients);
+		   (int64_t)(cost - watch->cost), refused_clients > watch->refused_clients);
 	watch->operations = operations;
 	watch->cost = cost;
+	watch->refused_clients = refused_clients;
 }
 
 static bool loses_trials(const struct peer_path *path)
@@ -111,7 +112,7 @@ static void look_at_link(struct outcome_history *history, struct peer_link *link
 
 void outcome_watch_look(struct outcome_watch *watch, const struct cluster *cluster,
 			const struct dataplane *dataplane, uint64_t port_missed,
-			bool refuses_clients, struct node_health *health)
+			uint64_t refused_clients, struct node_health *health)
 {
 	const struct membership *members = cluster_members(cluster);
 	struct core_counters sums;
@@ -123,7 +124,7 @@ void outcome_watch_look(struct outcome_watch *watch, const struct cluster *clust
 		const bool was_failing = history->is_failing;
 
 		if (i == 0)
-			outcome_watch_judge_self(watch, &sums, port_missed, refuses_clients);
+			outcome_watch_judge_self(watch, &sums, port_missed, refused_clients);
 		else
 			look_at_link(history, sickness_link_to(cluster, dataplane, member));
 		if (!member)

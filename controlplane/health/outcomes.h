@@ -32,17 +32,18 @@ struct outcome_watch {
 	/* These are the sums of this node's counters at the last look. */
 	uint64_t operations;
 	uint64_t cost;
+	uint64_t refused_clients;
 };
 
 /* Judges this node's last second by its counters, and by the frames that its port has missed.
- * 'refuses_clients' makes the second bad under any load, because a refused client sends no requests.
+ * Any growth of 'refused_clients' makes the second bad, because a refused client sends no requests.
  */
 void outcome_watch_judge_self(struct outcome_watch *watch, const struct core_counters *sums,
-			      uint64_t port_missed, bool refuses_clients);
+			      uint64_t port_missed, uint64_t refused_clients);
 
 /* Fills health->failing, and logs its changes. Call it once a second. */
 void outcome_watch_look(struct outcome_watch *watch, const struct cluster *cluster,
 			const struct dataplane *dataplane, uint64_t port_missed,
-			bool refuses_clients, struct node_health *health);
+			uint64_t refused_clients, struct node_health *health);
 
 #endif

@@ -90,6 +90,10 @@ memcached_answers() {
 	[[ $(printf 'version\r\nquit\r\n' | in_net a nc 127.0.0.1 11211) == VERSION* ]]
 }
 
+refusals_are_reported() {
+	! memcached_answers && logged a/1 'many requests fail or wait'
+}
+
 test_full_connections_and_relays_are_advice_at_every_member_and_it_ends() {
 	local name names=(memcached_connections_full bus_relays_full http_connections_full)
 	net_create a
@@ -100,8 +104,10 @@ test_full_connections_and_relays_are_advice_at_every_member_and_it_ends() {
 
 	hold 11211 8
 	wait_until 5 has_counted a memcached_connections_full 4
+	wait_until 20 refusals_are_reported
 	release
 	wait_until 5 memcached_answers
+	wait_until 20 logged a/1 'requests no longer fail or wait'
 
 	ask_while_stopped 200 "$(node_pid a/2)" >"$WORK/answers"
 	grep -q 'too many requests are under way' "$WORK/answers" || fail "no request was refused"

@@ -201,7 +201,7 @@ static uint32_t count_alarms(uint32_t bad_s, uint32_t missed_per_s)
 			missed += missed_per_s;
 		else
 			sums.values[COUNT_STATUS_OK] += 100;
-		outcome_watch_judge_self(&watch, &sums, missed, false);
+		outcome_watch_judge_self(&watch, &sums, missed, 0);
 		count += watch.histories[0].is_failing;
 	}
 	return count;
@@ -223,7 +223,7 @@ static bool raises_alarm(uint32_t counter, uint32_t per_s)
 	for (uint32_t second = 0; second < 10; second++) {
 		sums.values[COUNT_STATUS_OK] += 200;
 		sums.values[counter] += per_s;
-		outcome_watch_judge_self(&watch, &sums, 0, false);
+		outcome_watch_judge_self(&watch, &sums, 0, 0);
 	}
 	return watch.histories[0].is_failing;
 }
@@ -248,7 +248,7 @@ static void refused_clients_count_under_any_load(void)
 
 	for (uint32_t second = 1; second <= 20; second++) {
 		sums.values[COUNT_STATUS_OK] += 1000000;
-		outcome_watch_judge_self(&watch, &sums, 0, second <= 10);
+		outcome_watch_judge_self(&watch, &sums, 0, second < 10 ? second : 10);
 		CU_ASSERT_EQUAL(watch.histories[0].is_failing, second >= 6 && second < 15);
 	}
 }
