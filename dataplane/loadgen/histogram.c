@@ -34,10 +34,13 @@ uint64_t histogram_count_above(const struct histogram *histogram, uint64_t value
 	return count;
 }
 
-void histogram_subtract(struct histogram *from, const struct histogram *earlier)
+void histogram_take_interval(struct histogram *from, struct histogram *seen)
 {
-	for (uint32_t i = 0; i < HISTOGRAM_BUCKET_COUNT; i++)
-		from->buckets[i] -= earlier->buckets[i];
+	for (uint32_t i = 0; i < HISTOGRAM_BUCKET_COUNT; i++) {
+		from->buckets[i] -= seen->buckets[i];
+		seen->buckets[i] += from->buckets[i];
+	}
+	seen->max = from->max;
 	from->max = histogram_percentile(from, 100.0);
 }
 

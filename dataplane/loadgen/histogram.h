@@ -62,10 +62,10 @@ uint64_t histogram_count(const struct histogram *histogram);
 /* How many of them were larger than 'value', to the precision of the buckets. */
 uint64_t histogram_count_above(const struct histogram *histogram, uint64_t value);
 
-/* Takes away what an earlier state of the same histogram had. The maximum is then known to the
- * width of its bucket.
+/* Leaves in 'from' only what is new since its earlier state 'seen', and brings 'seen' up to date.
+ * The maximum of 'from' is then known to the width of its bucket.
  */
-void histogram_subtract(struct histogram *from, const struct histogram *earlier);
+void histogram_take_interval(struct histogram *from, struct histogram *seen);
 
 /* Adds all that 'from' recorded to 'into'. */
 void histogram_merge(struct histogram *into, const struct histogram *from);

@@ -24,7 +24,7 @@ void timeline_add(struct timeline *timeline, const struct histogram *all, uint64
 	if (timeline->count == timeline->capacity)
 		return;
 	*interval = *all;
-	histogram_subtract(interval, &timeline->seen);
+	histogram_take_interval(interval, &timeline->seen);
 	/* A running worker counts an error before its latency, which the next interval then has. */
 	failed = MIN(errors - timeline->errors, histogram_count(interval));
 	timeline->errors += failed;
@@ -37,5 +37,4 @@ void timeline_add(struct timeline *timeline, const struct histogram *all, uint64
 		.max_ns = interval->max,
 	};
 	timeline->seconds = now_seconds;
-	timeline->seen = *all;
 }

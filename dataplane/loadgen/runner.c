@@ -141,8 +141,7 @@ static void show_progress(struct runner *runner, uint64_t now)
 		merge(runner, all, all);
 		if (runner->phase.kind == LOAD_RUN) {
 			merge_measured_latencies(runner, latency);
-			histogram_subtract(latency, runner->progress_latency);
-			histogram_merge(runner->progress_latency, latency);
+			histogram_take_interval(latency, runner->progress_latency);
 		}
 		print_progress(runner, now, all, latency);
 	}
@@ -179,8 +178,7 @@ static void tell_step(struct runner *runner)
 
 	if (step) {
 		merge(runner, step, step);
-		tally_subtract(step, runner->told);
-		tally_merge(runner->told, step);
+		tally_take_interval(step, runner->told);
 		is_told = step_write(runner->plan->steps, step,
 				     clock_seconds(clock, now - runner->told_at),
 				     clock_ns(clock, runner->settings->timeout_ticks));

@@ -34,20 +34,20 @@ void tally_merge(struct tally *into, const struct tally *from)
 	}
 }
 
-static void subtract_counters(uint64_t *from, const uint64_t *earlier, size_t count)
+static void take_counters(uint64_t *from, uint64_t *seen, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
-		from[i] -= earlier[i];
+		from[i] -= seen[i];
+	merge_counters(seen, from, count);
 }
 
-void tally_subtract(struct tally *from, const struct tally *earlier)
+void tally_take_interval(struct tally *from, struct tally *seen)
 {
-	subtract_counters((uint64_t *)from, (const uint64_t *)earlier,
-			  COUNTERS_SIZE / sizeof(uint64_t));
+	take_counters((uint64_t *)from, (uint64_t *)seen, COUNTERS_SIZE / sizeof(uint64_t));
 	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
-		subtract_counters(from->statuses[kind], earlier->statuses[kind], WIRE_STATUS_COUNT);
-		if (earlier->latency[kind].max)
-			histogram_subtract(&from->latency[kind], &earlier->latency[kind]);
+		take_counters(from->statuses[kind], seen->statuses[kind], WIRE_STATUS_COUNT);
+		if (from->latency[kind].max)
+			histogram_take_interval(&from->latency[kind], &seen->latency[kind]);
 	}
 }
 

@@ -54,8 +54,8 @@ struct tally *tally_create(void);
 
 void tally_merge(struct tally *into, const struct tally *from);
 
-/* Takes away what an earlier state of the same tally had; 'late_ticks_max' stays. */
-void tally_subtract(struct tally *from, const struct tally *earlier);
+/* Does for a tally what histogram_take_interval() does. 'late_ticks_max' stays in both. */
+void tally_take_interval(struct tally *from, struct tally *seen);
 
 /* Adds the latencies of all kinds. */
 void tally_merge_latencies(struct histogram *into, const struct tally *tally);

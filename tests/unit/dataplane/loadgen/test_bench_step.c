@@ -76,7 +76,7 @@ static void test_a_step_has_only_what_came_since_the_last(void)
 	all->not_owner = 3;
 	all->unavailable = 9;
 	all->statuses[OPERATION_SET][WIRE_UNAVAILABLE] = 6;
-	tally_subtract(all, earlier);
+	tally_take_interval(all, earlier);
 	CU_ASSERT_TRUE(step_write(file, all, 1.0, 1500));
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "\"answered\":3,"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "\"max\":2.0}"));
