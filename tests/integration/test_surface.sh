@@ -8,6 +8,7 @@
 # shellcheck source=tests/surface/scenes.sh
 . "$TOP/tests/surface/scenes.sh"
 
+RECORD=$TOP/tests/surface/surface.txt
 RELEASES=("$TOP"/tests/surface/[0-9]*)
 
 test_options_flags_commands_and_the_chart_are_kept() {
@@ -27,10 +28,17 @@ test_routes_fields_columns_and_metrics_are_kept() {
 
 test_a_changed_default_and_a_lost_flag_are_noticed() {
 	net_create a
-	mkdir "$WORK/release"
-	sed 's/data.udp_port = 7700/data.udp_port = 7701/; s/get --raw/get --bare/' "${RELEASES[0]}/surface.txt" >"$WORK/release/surface.txt"
-	expect_equal "exit code" "$(code_of look programs --records "$WORK")" 1
+	sed 's/data.udp_port = 7700/data.udp_port = 7701/; s/get --raw/get --bare/' "$RECORD" >"$WORK/surface.txt"
+	expect_equal "exit code" "$(code_of look programs --record "$WORK/surface.txt")" 1
 	expect_equal "findings" "$(sed -n 's/.* lacks: //p' "$WORK/output" | paste -sd ,)" "data.udp_port = 7701,get --bare"
+}
+
+test_a_recording_adds_names_and_removes_none() {
+	net_create a
+	sed 's/get --raw/get --bare/' "$RECORD" >"$WORK/surface.txt"
+	look programs --record "$WORK/surface.txt" --add
+	expect_equal "lost lines" "$(comm -23 <(sort "$RECORD") <(sort "$WORK/surface.txt"))" ""
+	grep -q 'get --bare' "$WORK/surface.txt" || fail "a name that only an earlier release has is gone"
 }
 
 # as_user FOLDER NAME COMMAND...

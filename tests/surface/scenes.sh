@@ -3,10 +3,10 @@
 # These scenes bring a cluster into the states in which it shows its conditional fields. Each state lasts until the scene goes on, so
 # the speed of the machine does not matter. tests/surface/record plays them with a release, and test_surface.sh with this build.
 
-# look STATE [OPTION...]: compares the state with the records, or appends it to the file $RECORD.
+# look STATE [OPTION...]: compares the state with the record, or adds it to the record if IS_RECORDING is set.
 look() {
 	in_net a python3 -B "$TOP/tests/surface/compare.py" --tree "${TREE:-$TOP}" --build "$BUILD" --replies "$WORK/replies" \
-		--wait $((80 * TIME_FACTOR)) ${RECORD:+--record "$RECORD"} "$@"
+		--wait $((80 * TIME_FACTOR)) ${IS_RECORDING:+--add} "$@"
 }
 
 # keep_reply NAME COMMAND...: repeats the command until it succeeds, and keeps its JSON for `look replies`.
