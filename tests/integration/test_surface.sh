@@ -83,10 +83,22 @@ test_stored_backups_are_restored_whole() {
 	local backup
 	three_members
 	order rebalance --by count
-	for backup in "$TOP"/tests/surface/*/{,init/}items.backup; do
+	for backup in "$TOP"/tests/surface/*/{,init*/}items.backup; do
 		ctl a backup check "$backup" >"$WORK/output"
 		ctl a restore "$backup" >"$WORK/output" 2>&1
 		stored_contents | diff "${backup%/*}/contents.txt" - || fail "the cluster differs from the one that wrote $backup"
+		expect_hashes
+		send POST flush
+	done
+}
+
+test_stored_payloads_of_dump_are_restored() {
+	local dumps
+	three_members
+	for dumps in "$TOP"/tests/surface/*/dumps.txt; do
+		expect_equal "replies" "$(redis <"$dumps" | uniq)" OK
+		expect_equal "a string" "$(redis get key-7)" value-7
+		expect_equal "a large string" "$(redis get large)" "$(seq -s , 3000)"
 		expect_hashes
 		send POST flush
 	done
@@ -119,19 +131,58 @@ test_stored_snapshots_and_votes_open_whole() {
 	done
 }
 
-# The stored certificates would expire, so they are signed again with today's date.
+# unpack_init FOLDER: signs the stored certificates again with today's date, because they would expire.
+unpack_init() {
+	install -D -m 600 -t "$WORK/init" "$1"/{godwitd.yaml,users,*.key,*.secret}
+	openssl x509 -in "$1/ca.pem" -key "$1/ca.key" -days 365 -out "$WORK/init/ca.pem"
+	openssl x509 -in "$1/node.pem" -x509toreq -key "$1/node.key" -copy_extensions copy |
+		openssl x509 -req -copy_extensions copy -CA "$WORK/init/ca.pem" -CAkey "$1/ca.key" -days 365 -out "$WORK/init/node.pem" 2>"$WORK/output"
+}
+
 test_a_stored_cluster_of_init_starts_with_its_slots_and_kept_copies() {
 	local folder
 	net_create a
 	for folder in "$TOP"/tests/surface/*/init; do
-		install -D -m 600 -t "$WORK/init" "$folder"/{godwitd.yaml,users,*.key,*.secret}
-		openssl x509 -in "$folder/ca.pem" -key "$folder/ca.key" -days 365 -out "$WORK/init/ca.pem"
-		openssl x509 -in "$folder/node.pem" -x509toreq -key "$folder/node.key" -copy_extensions copy |
-			openssl x509 -req -copy_extensions copy -CA "$WORK/init/ca.pem" -CAkey "$folder/ca.key" -days 365 -out "$WORK/init/node.pem" 2>"$WORK/output"
+		unpack_init "$folder"
 		unpack_members "$folder"
 		members_of_init
 		expect_equal "a read of a cluster client" "$(redis -c -p 7380 get key-7)" value-7
 		expect_opened_whole "$folder"
+	done
+}
+
+# ctl_by_stored_variables FOLDER ARGUMENT...: runs godwitctl with only the variables of the folder's godwitctl.env.
+ctl_by_stored_variables() (
+	unset "${!GODWIT_@}"
+	eval "$(sed "s,/etc/godwit,$WORK/init," "$1/godwitctl.env")"
+	in_net a "$GODWITCTL" "${@:2}"
+)
+
+test_a_stored_store_of_init_serves_its_trusted_network() {
+	local folder
+	net_create a
+	for folder in "$TOP"/tests/surface/*/init-trust; do
+		unpack_init "$folder"
+		unpack_members "$folder"
+		members_of_init
+		expect_equal "a read without a login" "$(in_net a redis-cli get key-7)" value-7
+		expect_equal "a read of a cluster client without a login" "$(in_net a redis-cli -c -p 7379 get key-8)" value-8
+		ctl_by_stored_variables "$folder" cluster status >"$WORK/output"
+		expect_opened_whole "$folder"
+	done
+}
+
+test_a_stored_cache_of_init_serves_its_trusted_network() {
+	local folder i
+	net_create a
+	for folder in "$TOP"/tests/surface/*/init-cache; do
+		unpack_init "$folder"
+		members_of_init
+		expect_equal "a write without a login" "$(in_net a redis-cli set key value)" OK
+		expect_equal "a read of godwitctl" "$(ctl_by_stored_variables "$folder" get key)" value
+		for i in 1 2 3; do
+			node_kill a/$i
+		done
 	done
 }
 

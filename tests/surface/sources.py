@@ -51,6 +51,8 @@ def commands(program: pathlib.Path) -> Iterator[str]:
     for name, arguments in re.findall(r"^  ([a-z][a-z-]*(?: [a-z][a-z-]*)?)(.*?)(?:  |$)", output_of(program, "--help"), re.M):
         yield name
         yield from (f"{name} {flag}" for flag in re.findall(FLAG, arguments))
+        if "OPTION" in arguments:  # only the command's own help names these
+            yield from (f"{name} {flag}" for flag in re.findall(FLAG, output_of(program, *name.split(), "--help")))
 
 
 def problems(tree: pathlib.Path) -> set[str]:
