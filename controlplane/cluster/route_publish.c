@@ -64,8 +64,7 @@ static struct route_peer peer_of(const struct node *self, const struct node *oth
 				   .is_sealed = seals(self) && seals(other),
 				   .instance = instance_of(other) };
 
-	route_peer_set_sizes(&peer, other->datagram_size_max, self->datagram_size_max,
-			     self->features & other->features & WIRE_FEATURE_SEGMENTS);
+	route_peer_set_sizes(&peer, other->datagram_size_max, self->datagram_size_max);
 	return peer;
 }
 

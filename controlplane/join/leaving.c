@@ -237,12 +237,10 @@ static bool would_be_missed(const struct cluster *cluster)
 	return !cluster_sees_majority(cluster) || !cluster_may_another_vote(cluster, true);
 }
 
-/* With replicas, the file of a stopped node keeps its partitions until their save is due. */
 static bool awaits_saves(const struct cluster *cluster)
 {
-	if (cluster_self(cluster)->is_returning && cluster_backups_wanted(cluster) > 0)
-		return false;
-	return recovery_find_unsaved(cluster) != NULL;
+	return !recovery_stops_without_saves(cluster, cluster_self(cluster)) &&
+	       recovery_find_unsaved(cluster) != NULL;
 }
 
 static void try_to_leave(struct cluster *cluster)
@@ -312,11 +310,26 @@ static const char *find_reason_to_end(const struct cluster *cluster)
 	return find_obstacle(cluster);
 }
 
+static uint32_t find_seconds_left(const struct cluster *cluster)
+{
+	const uint64_t stop_at_ms = join_of(cluster)->leaving.stop_at_ms;
+
+	return (uint32_t)((stop_at_ms - RTE_MIN(stop_at_ms, cluster_now(cluster))) / 1000);
+}
+
+/* Logs a warning together with what this node has not handed over yet. */
+static void warn_of_stop(const struct cluster *cluster, const char *message)
+{
+	log_warning(cluster_log(cluster), "cluster", message,
+		    "left=%u seconds_left=%u is_replicating=%s", owned_count(cluster),
+		    find_seconds_left(cluster), cluster_intent(cluster)->is_keeping ? "yes" : "no");
+}
+
 static void report(struct cluster *cluster)
 {
 	struct cluster_leaving *leaving = &join_of(cluster)->leaving;
 	uint64_t now_ms = cluster_now(cluster);
-	uint32_t seconds_left = (uint32_t)((leaving->stop_at_ms - now_ms) / 1000);
+	uint32_t seconds_left = find_seconds_left(cluster);
 	const char *obstacle = find_obstacle(cluster);
 
 	if (now_ms < leaving->report_at_ms)
@@ -341,11 +354,9 @@ static void report(struct cluster *cluster)
 	if (!obstacle && now_ms - leaving->told_ms >= REPORT_MS &&
 	    placement_awaited(cluster) != cluster_self_id(cluster) &&
 	    placement_find_lack_without(cluster, cluster_self_id(cluster)).node)
-		log_warning(cluster_log(cluster), "cluster",
-			    "the other members have no room for this node's copies, so it "
-			    "may stop without handing them over: add a node or delete items",
-			    "left=%u seconds_left=%u is_replicating=%s", owned_count(cluster),
-			    seconds_left, cluster_intent(cluster)->is_keeping ? "yes" : "no");
+		warn_of_stop(cluster,
+			     "the other members have no room for this node's copies, so it "
+			     "may stop without handing them over: add a node or delete items");
 }
 
 static bool is_leaving_too(const struct cluster *cluster __rte_unused, const struct member *member)
@@ -377,19 +388,15 @@ static void go_on_stopping(struct cluster *cluster)
 
 	leaving->is_vain = stop_progress_is_vain(&leaving->progress, cluster);
 	if (leaving->is_vain && !was_vain)
-		log_warning(cluster_log(cluster), "cluster",
-			    "the hand-over makes no progress, so this node leaves its partitions "
-			    "to their replicas",
-			    "left=%u is_replicating=%s", owned_count(cluster),
-			    cluster_intent(cluster)->is_keeping ? "yes" : "no");
+		warn_of_stop(cluster,
+			     "the hand-over makes no progress, so this node leaves its partitions "
+			     "to their replicas");
 	obstacle = find_reason_to_end(cluster);
 	if (cluster_now(cluster) >= leaving->stop_at_ms && leaving->vote_until_ms == 0 &&
 	    cluster_is_in(cluster, CLUSTER_LEAVING))
-		log_warning(cluster_log(cluster), "cluster",
-			    "stops before the hand-over is complete, because the time that "
-			    "cluster.handover_ms gives is over",
-			    "left=%u is_replicating=%s", owned_count(cluster),
-			    cluster_intent(cluster)->is_keeping ? "yes" : "no");
+		warn_of_stop(cluster,
+			     "stops before the hand-over is complete, because the time that "
+			     "cluster.handover_ms gives is over");
 	if (!obstacle)
 		leaving->vote_until_ms = 0;
 	else if (leaving->vote_until_ms == 0)

@@ -18,7 +18,6 @@
 #include "controlplane/table/cluster_table.h"
 #include "controlplane/table/partition_goal.h"
 #include "controlplane/table/table_message.h"
-#include "dataplane/wire/wire_format.h"
 #include "storage/base/version.h"
 
 /* These are the pauses between two rounds of asking members for their offers. The short one applies
@@ -234,11 +233,9 @@ static bool has_copies(const struct cluster *cluster, uint64_t id)
 	return false;
 }
 
-/* With replicas, a stopping node waits for no save, unless it runs release 0.5.0. */
-static bool stops_without_saves(const struct cluster *cluster, const struct node *node)
+bool recovery_stops_without_saves(const struct cluster *cluster, const struct node *node)
 {
-	return node->is_returning && cluster_backups_wanted(cluster) > 0 &&
-	       (node->features & WIRE_FEATURE_SWAPS);
+	return node->is_returning && cluster_backups_wanted(cluster) > 0;
 }
 
 /* A leaving member waits for saves only when all its copies are replaced. An earlier save would have to be repeated after each further move. */
@@ -248,7 +245,7 @@ bool recovery_is_save_awaited(const struct cluster *cluster)
 		const struct member *member = membership_living_at(cluster_members(cluster), i);
 
 		if (member && member->node.state == NODE_LEAVING &&
-		    !stops_without_saves(cluster, &member->node) &&
+		    !recovery_stops_without_saves(cluster, &member->node) &&
 		    !has_copies(cluster, member->node.id) && awaits_save(cluster, member))
 			return true;
 	}
@@ -398,7 +395,7 @@ const struct member *recovery_find_awaited_offer(const struct cluster *cluster, 
 	return NULL;
 }
 
-/* A pass always skips an epoch, so that a former owner does not mistake it for a failover: see recovery_epoch_seen(). */
+/* A pass always skips the epoch that a failover would take: see recovery_epoch_seen(). */
 bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition)
 {
 	const uint32_t epoch = cluster_table_epoch(cluster_owners(cluster), partition);

@@ -71,6 +71,11 @@ const struct member *recovery_find_unsaved(const struct cluster *cluster);
 /* Whether a leaving member has given everything away, and now waits for this node to save. */
 bool recovery_is_save_awaited(const struct cluster *cluster);
 
+/* Whether a leaving node ends before the new owners have saved its partitions. It does so if the
+ * cluster has replicas and the node will return, because its file keeps them until their save.
+ */
+bool recovery_stops_without_saves(const struct cluster *cluster, const struct node *node);
+
 /* ---- finding the newest file ---- */
 
 /* Returns a dead or stopped member whose file may have newer items of the partition than this

@@ -130,9 +130,9 @@ void recovery_hold(struct cluster *cluster, uint32_t partition, bool is_held)
 /* ---- asking the table ---- */
 
 /* In a cluster with backups, a recovery skips one epoch, while a failover takes the very next one.
- * For example, a owned a partition in epoch 5. A backup that takes over gets epoch 6, but a node
- * that recovers it gets epoch 7. A former owner of release 0.5.0 tells from that whether the new
- * owner has its items. This release asks recovery_may_have_lost_since().
+ * A table that was made from snapshots may lack the last failover, and no two owners may serve in
+ * one epoch. For example, the files say that a owns a partition in epoch 5, but b took it over in
+ * epoch 6 and never saved. The node that recovers the partition gets epoch 7.
  */
 uint32_t recovery_epoch_seen(const struct cluster *cluster, uint32_t partition)
 {

@@ -344,17 +344,11 @@ struct route_table *route_publish(struct route_table **current, struct route_tab
 
 /* ---- peers ---- */
 
-void route_peer_set_sizes(struct route_peer *peer, uint32_t short_size_max, uint32_t own_size,
-			  bool takes_segments)
+void route_peer_set_sizes(struct route_peer *peer, uint32_t short_size_max, uint32_t own_size)
 {
 	peer->short_size_max = short_size_max;
-	peer->takes_segments = takes_segments && short_size_max != 0;
-	if (peer->takes_segments)
-		peer->datagram_size_max = MAX(short_size_max, WIRE_LONG_SIZE);
-	else if (short_size_max != 0 && own_size != 0)
-		peer->datagram_size_max = MIN(short_size_max, own_size);
-	else
-		peer->datagram_size_max = MAX(short_size_max, own_size);
+	peer->datagram_size_max =
+		short_size_max != 0 ? MAX(short_size_max, WIRE_LONG_SIZE) : own_size;
 }
 
 const struct route_peer *route_find_peer(const struct route_table *table, uint32_t ipv4,

@@ -549,8 +549,7 @@ bool replication_stream_join_answer(struct replication_stream *stream, struct co
 	const uint32_t size = stream->size;
 	uint8_t *payload, *last;
 
-	if (!(stream->flags & WIRE_COPIED_JOINS) || !goes_on(stream, name) ||
-	    size + WIRE_COPY_TAG_SIZE > stream->payload_size_max)
+	if (!goes_on(stream, name) || size + WIRE_COPY_TAG_SIZE > stream->payload_size_max)
 		return false;
 	payload = newest(stream)->payload;
 	last = payload + stream->record_at;

@@ -98,11 +98,13 @@ static uint32_t frame_size_for_peer(const struct core *core, const uint8_t *fram
 
 	*takes_segments = peer != NULL;
 	for (; peer; peer = route_next_peer(core->route, ipv4, port, &step)) {
-		*takes_segments &= peer->takes_segments;
-		if (peer->takes_segments && peer->link)
+		if (peer->short_size_max == 0) {
+			*takes_segments = false;
+			continue;
+		}
+		size = RTE_MIN(size, peer->short_size_max);
+		if (peer->link)
 			*shape = RTE_MIN(*shape, peer_path_shape(&peer->link->path));
-		if (peer->takes_segments)
-			size = RTE_MIN(size, peer->short_size_max);
 	}
 	return long_datagram_frame_size(core->shared, size);
 }

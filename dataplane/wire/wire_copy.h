@@ -73,13 +73,10 @@ enum wire_copy_kind {
 	 */
 	WIRE_COPY_PUT_XMETA = 11,
 	/* The record stores a value, and also says that the client's write got OK. A u64 that
-	 * identifies the write follows the value. Only replicas that report WIRE_COPIED_JOINS get
-	 * it.
+	 * identifies the write follows the value.
 	 */
 	WIRE_COPY_PUT_ANSWERED = 12,
-	/* The record flushes the database whose number is its value (u8), and has no key. An older
-	 * release refuses the copy.
-	 */
+	/* The record flushes the database whose number is its value (u8), and has no key. */
 	WIRE_COPY_DATABASE_FLUSH = 13,
 };
 
@@ -135,7 +132,7 @@ enum wire_copied_flag {
 	WIRE_COPIED_DOUBLE = 0x10,
 	/* The replica would evict as an owner, so it asks to be told which items are used. */
 	WIRE_COPIED_EVICTS = 0x20,
-	/* The backup knows WIRE_COPY_PUT_ANSWERED. */
+	/* Every replica sets this. Release 0.6.0 sends WIRE_COPY_PUT_ANSWERED only if it is set. */
 	WIRE_COPIED_JOINS = 0x40,
 	/* Only the index of a full replica lacks room, so writes to existing keys may go on. */
 	WIRE_COPIED_NO_NEW_KEYS = 0x80,

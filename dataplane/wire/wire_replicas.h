@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Encodes the question by which WAIT asks a worker how many replicas have its writes. It is a KEYS
- * that leaves out both types, so a node of release 0.5.0 answers with a count of 0. The functions
- * touch only their arguments, so any thread may call them.
+ * that leaves out both types. The functions touch only their arguments, so any thread may call them.
  *
  * Request: 'slot' is a filter of partitions. The prefix is a turn of the worker as u64; 0 stands for
  *          its present turn, and makes it ask its replicas for an acknowledgement.

@@ -19,18 +19,11 @@
 
 #include "dataplane/replication/replication_core.h"
 #include "dataplane/worker/core_loop.h"
+#include "storage/base/prng.h"
 #include "tests/bench/bench_median.h"
 #include "tests/unit/unit_node.h"
 #include "tests/unit/unit_require.h"
 #include "tests/unit/unit_session.h"
-
-#ifdef BENCH_OF_RELEASE
-#include "storage/prng.h"
-/* The clocks of release 0.5.0 are all CLOCK_MONOTONIC. */
-#define core_clock_init(clock, id, ...) core_clock_init(clock, __VA_ARGS__)
-#else
-#include "storage/base/prng.h"
-#endif
 
 #define PARTITIONS 16u
 #define SESSIONS 32u
@@ -121,7 +114,8 @@ static void set_routes(enum kind kind, enum role role)
 	}
 	table->peers[other].token_in = TOKEN + other;
 	table->peers[other].token_out = TOKEN + role;
-	route_peer_set_sizes(&table->peers[other], UNIT_NODE_DATAGRAM_MAX, 0, false);
+	table->peers[other].short_size_max = UNIT_NODE_DATAGRAM_MAX;
+	table->peers[other].datagram_size_max = UNIT_NODE_DATAGRAM_MAX;
 	if (kind == SEALED) {
 		table->secrets = (struct peer_secrets){ 1, { "a key" }, { { (uint8_t)role } } };
 		table->peers[other].instance = (struct peer_instance){ { (uint8_t)other } };

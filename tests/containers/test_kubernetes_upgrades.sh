@@ -5,7 +5,7 @@
 . "$(dirname "$0")/release_lib.sh"
 enter_fence
 
-LATER_COMMITS=(73f9f0b0 75986da8)
+LATER_COMMITS=(73f9f0b0 75986da8 127c450c)
 
 version_of() {
 	git -C "$TOP" show "$1:VERSION"

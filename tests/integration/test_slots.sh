@@ -138,7 +138,7 @@ test_members_of_0_4_0_get_no_member_with_slots() {
 
 test_members_with_slots_get_no_member_of_0_4_0() {
 	use_release 73f9f0b0
-	JOIN_ADVICE='runs release 0.4.0' FILE_ADVICE='it is of a newer release' keeps_its_kind slots "$OLD_GODWITD"
+	JOIN_ADVICE='runs release 0.5.0 or older' FILE_ADVICE='it is of a newer release' keeps_its_kind slots "$OLD_GODWITD"
 }
 
 # The operator follows the advice on the same machines. The files of the old cluster's votes stay there.

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Nodes of the last release, built from git, form a cluster with nodes of this one.
+# Cases in which the two do not meet also run with 0.5.0, whose files, limits and clients have to work.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
@@ -15,6 +16,7 @@
 . "$(dirname "$0")/production_lib.sh"
 
 PRODUCTION_SUBJECT=
+FIFTH_RELEASE=75986da8
 
 test_redis_clients_reach_an_owner_of_the_last_release() {
 	use_release "$LAST_RELEASE"
@@ -138,20 +140,17 @@ test_a_cluster_that_was_stopped_at_once_keeps_items_and_votes() {
 
 # These are the steps for a downgrade in docs/reference/upgrading.md.
 test_a_cluster_of_init_downgrades_under_load() {
-	local node address
+	local node
 	PRODUCTION_TRUST=10.77.0.0/24 PRODUCTION_DELAY_US=500 production_form
 	store_sizes a
 	use_release "$LAST_RELEASE"
-	sed -i '/mark_missing_types:/d; /address_from_join:/d' "$WORK"/{secrets,a,b,c}/godwitd.yaml
 	checked_load_start 3000
 	for node in c b a; do
 		node_stop $node
-		address=$(data_address $node)
-		sed -i "s/address: auto/address: $address/; /^resp:/a\  cluster_advertise: $address" "$WORK/$node/godwitd.yaml"
-		GODWITD=$OLD_GODWITD PRODUCTION_SUBJECT=resp.cluster_advertise production_start $node
+		GODWITD=$OLD_GODWITD production_start $node
 		wait_until 40 has_share $node
 		wait_until 40 are_well a b c
-		expect_equal "a write without a login at $node" "$(in_net hub redis-cli -h "$address" set guest 1)" OK
+		expect_equal "a write without a login at $node" "$(in_net hub redis-cli -h "$(data_address $node)" set guest 1)" OK
 	done
 	checked_load_end
 	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
@@ -203,6 +202,37 @@ test_the_least_memory_limit_of_the_last_release_suffices() {
 		least=$(in_net a "$OLD_GODWITD" "${options[@]}" --set node.memory_max=20M 2>&1 | grep -oP 'at least \K[0-9]+M' || true)
 		in_net a "$GODWITD" "${options[@]}" --set node.memory_max="$least" >"$WORK/output" 2>&1 || fail "$least is refused with $port"
 	done
+}
+
+# ---- release 0.5.0 ----
+
+test_a_cluster_of_the_fifth_release_upgrades_after_a_stop_in_turn() {
+	LAST_RELEASE=$FIFTH_RELEASE stopped_upgrade stop_in_turn
+}
+
+test_a_cluster_of_the_fifth_release_upgrades_after_a_stop_at_once() {
+	LAST_RELEASE=$FIFTH_RELEASE stopped_upgrade stop_at_once
+}
+
+test_unusual_http_requests_are_answered_as_by_the_fifth_release() {
+	LAST_RELEASE=$FIFTH_RELEASE test_unusual_http_requests_are_answered_as_by_the_last_release
+}
+
+test_the_snapshot_of_a_single_node_of_the_fifth_release_opens_whole() {
+	LAST_RELEASE=$FIFTH_RELEASE test_the_snapshot_of_a_single_node_of_the_last_release_opens_whole
+}
+
+test_the_least_memory_limit_of_the_fifth_release_suffices() {
+	LAST_RELEASE=$FIFTH_RELEASE test_the_least_memory_limit_of_the_last_release_suffices
+}
+
+test_a_cluster_of_the_fifth_release_is_backed_up_and_restored() {
+	LAST_RELEASE=$FIFTH_RELEASE old_cluster
+	item a backup "$WORK/backup" >"$WORK/output" 2>&1
+	item a flush >"$WORK/output" 2>&1
+	expect_equal "items after the flush" "$(all_items)" ""
+	item a restore "$WORK/backup" >"$WORK/output" 2>&1
+	check_sizes b
 }
 
 run_tests

@@ -191,7 +191,7 @@ static void give_the_partition_up(struct sim *sim)
 	sim_run_for(sim, 10 * SECOND_US, NULL);
 }
 
-/* The claim takes the very next epoch, as one of release 0.5.0 does. */
+/* With one copy, the claim takes the very next epoch. */
 SCENE(a_file_is_set_aside_after_a_claim_of_the_only_copy, WITH_DISKS, .node_count = 3)
 {
 	uint32_t epoch;

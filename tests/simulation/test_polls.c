@@ -228,26 +228,29 @@ static void a_switch_that_comes_back_costs_no_copy(void)
 	}
 }
 
-/* The owner is in this state only if its target claims after the release. */
-static bool has_handed_over(struct sim *sim)
+/* Moves partition 0 to node 1, and runs until the table of the node 'at' shows the swap. */
+static void run_until_swapped(struct sim *sim, uint32_t at)
 {
-	return manager_view(migrator_manager(sim->servers[0].node->migrator), 0).role ==
-	       MANAGER_CLOSED;
+	const struct cluster *cluster = sim->servers[at].node->cluster;
+	const uint64_t target = cluster_self_id(sim->servers[1].node->cluster);
+
+	CU_ASSERT(sim_order(sim, 1, 0));
+	for (uint32_t us = 0; us < SECOND_US && cluster_entry(cluster, 0)->owner.id != target; us++)
+		sim_run_for(sim, 1, NULL);
+	CU_ASSERT_EQUAL(cluster_entry(cluster, 0)->owner.id, target);
 }
 
-/* Without a witness the old owner wins no vote. The target counts as dead, and has announced the move. */
-static void cut_off_the_target(void *context, struct sim *sim)
+/* The target is not released, and wins no vote without a witness. The source counts as dead. */
+static void cut_off_the_source(void *context, struct sim *sim)
 {
-	const struct cluster *cluster = sim->servers[0].node->cluster;
+	const struct cluster *cluster = sim->servers[1].node->cluster;
 	struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];
 	uint32_t count;
 
 	(void)context;
 	begin(sim);
-	CU_ASSERT(sim_order(sim, 1, 0));
-	for (uint32_t us = 0; us < SECOND_US && !has_handed_over(sim); us++)
-		sim_run_for(sim, 1, NULL);
-	sim->servers[1].defects = SIM_DEFECT_BUS;
+	run_until_swapped(sim, 1);
+	sim->servers[0].defects = SIM_DEFECT_BUS;
 	sim_run_for(sim, 15 * SECOND_US, NULL);
 	CU_ASSERT(recovery_is_lost_here(cluster, 0));
 	CU_ASSERT_PTR_NOT_NULL(recovery_find_possible_holder(cluster, 0));
@@ -258,9 +261,9 @@ static void cut_off_the_target(void *context, struct sim *sim)
 	sim_repair(sim);
 }
 
-static void an_old_owner_that_has_all_is_not_told_to_accept_a_loss(void)
+static void a_successor_that_has_all_is_not_told_to_accept_a_loss(void)
 {
-	play(1, 2, &(struct sim_layout){ .without_swaps = 1u << 1 }, cut_off_the_target);
+	play(1, 2, NULL, cut_off_the_source);
 }
 
 static void take_back_from_the_target(void *context, struct sim *sim)
@@ -270,13 +273,10 @@ static void take_back_from_the_target(void *context, struct sim *sim)
 
 	(void)context;
 	begin(sim);
-	CU_ASSERT(sim_order(sim, 1, 0));
-	for (uint32_t us = 0; us < SECOND_US && !has_handed_over(sim); us++)
-		sim_run_for(sim, 1, NULL);
-	CU_ASSERT(has_handed_over(sim));
-	sim->servers[1].defects = SIM_DEFECT_BUS;
-	CU_ASSERT(sim_run_for(sim, 15 * SECOND_US, is_served_again));
-	sim_run_for(sim, SECOND_US, NULL);
+	run_until_swapped(sim, 0);
+	sim->servers[1].defects = SIM_DEFECT_BUS | SIM_DEFECT_DATA_IN;
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT(is_served_again(sim));
 	CU_ASSERT_EQUAL(manager_counters(manager)->failovers, 0);
 	CU_ASSERT_EQUAL(manager_failovers(manager, &now_ms)->count, 0);
 	sim_repair(sim);
@@ -284,8 +284,7 @@ static void take_back_from_the_target(void *context, struct sim *sim)
 
 static void a_partition_that_is_taken_back_is_no_failover(void)
 {
-	play(1, 3, &(struct sim_layout){ .witnesses = 1u << 2, .without_swaps = 1u << 1 },
-	     take_back_from_the_target);
+	play(1, 3, &(struct sim_layout){ .witnesses = 1u << 2 }, take_back_from_the_target);
 }
 
 static void go_deaf_on_slow_links(void *context, struct sim *sim)
@@ -414,7 +413,7 @@ int main(void)
 		UNIT_TEST(an_owner_names_the_backup_that_writes_wait_for),
 		UNIT_TEST(an_owner_without_bus_is_replaced_though_it_sends),
 		UNIT_TEST(a_switch_that_comes_back_costs_no_copy),
-		UNIT_TEST(an_old_owner_that_has_all_is_not_told_to_accept_a_loss),
+		UNIT_TEST(a_successor_that_has_all_is_not_told_to_accept_a_loss),
 		UNIT_TEST(a_partition_that_is_taken_back_is_no_failover),
 		UNIT_TEST(polls_are_won_on_slow_links),
 		UNIT_TEST(a_move_keeps_no_silent_backup_from_being_replaced),

@@ -99,6 +99,7 @@ static void renew_epochs(struct sim *sim)
 	CU_ASSERT(sim_node_serves(sim->servers[0].node, 0) && manager->counters.begun == begun);
 	CU_ASSERT_EQUAL(partition_epoch(dataplane_partition(manager->options.dataplane, 0)),
 			epoch + 1);
+	CU_ASSERT_EQUAL(manager->counters.failovers, 0);
 	CU_ASSERT(!sim_has_copies(sim) || are_all_copied(sim));
 }
 

@@ -30,9 +30,11 @@ static void fill_peers(const struct unit_cluster *cluster, uint32_t node, struct
 		table->peers[other].token_out = token_of(node, other);
 		route_peer_set_sizes(&table->peers[other],
 				     cluster->nodes[other].shared->short_size_max,
-				     cluster->nodes[node].shared->short_size_max,
-				     cluster->nodes[node].shared->long_pool &&
-					     cluster->nodes[other].shared->long_pool);
+				     cluster->nodes[node].shared->short_size_max);
+		/* A node of a test may lack the buffers for long datagrams. */
+		table->peers[other].datagram_size_max =
+			RTE_MIN(table->peers[other].datagram_size_max,
+				cluster->nodes[other].shared->datagram_size_max);
 		table->peers[other].is_sealed =
 			cluster->secrets[node].key_count > 0 && cluster->secrets[other].key_count > 0;
 		table->peers[other].instance = cluster->secrets[other].self;

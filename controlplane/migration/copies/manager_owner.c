@@ -166,14 +166,7 @@ static void hand_over(struct replica_manager *manager, struct replica *replica,
 	 */
 	if (manager_has_closed(manager, &target->peer.instance))
 		return;
-	if (swap_offer(manager, replica, target))
-		return;
-	/* A target of release 0.5.0 claims only after its release, while the requests wait. */
-	if (!manager_is_due(manager, &replica->owner.hand_over_at_ms, MANAGER_HAND_OVER_PAUSE_MS) ||
-	    !owner_park(manager, replica, PARTITION_ALL_FENCED))
-		return;
-	manager_command(manager, replica, PARTITION_COPY_DRAIN)->slot =
-		(uint32_t)(target - replica->owner.copies);
+	swap_offer(manager, replica, target);
 }
 
 /* This is a hand-over to itself: requests wait, the backups get the last writes, and they go on with their copies in the next epoch. */

@@ -408,8 +408,8 @@ void move_target_hear(struct replica_manager *manager, struct replica *replica, 
 
 /* --- manager_swap.c: the hand-over with backups --- */
 
-/* Asks the target to propose the swap. Returns false if one end is of release 0.5.0. */
-bool swap_offer(struct replica_manager *manager, struct replica *replica,
+/* Asks the target to propose the swap. */
+void swap_offer(struct replica_manager *manager, struct replica *replica,
 		const struct sent_copy *target);
 /* Returns the backup that the table has made the owner in this owner's place, or NULL. */
 const struct sent_copy *swap_find_successor(const struct replica_manager *manager,

@@ -21,7 +21,6 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/recovery/contract.h"
-#include "dataplane/wire/wire_format.h"
 #include "storage/base/prng.h"
 
 /* Both ends compute the number of the copy in the opposite direction, so the former owner need not
@@ -44,17 +43,14 @@ static bool is_swapped_to(const struct replica_manager *manager, const struct re
 
 /* ---- the owner ---- */
 
-bool swap_offer(struct replica_manager *manager, struct replica *replica,
+void swap_offer(struct replica_manager *manager, struct replica *replica,
 		const struct sent_copy *target)
 {
-	const struct member *member = manager_find(manager, &target->peer.instance);
 	const uint64_t save_ms = RTE_MIN(manager->save_due_ms, manager->inherited_save_due_ms);
 
-	if (!member ||
-	    !(member->node.features & gossip_self(manager->gossip)->features & WIRE_FEATURE_SWAPS))
-		return false;
-	if (!manager_is_due(manager, &replica->owner.hand_over_at_ms, MANAGER_REPEAT_MS))
-		return true;
+	if (!manager_find(manager, &target->peer.instance) ||
+	    !manager_is_due(manager, &replica->owner.hand_over_at_ms, MANAGER_REPEAT_MS))
+		return;
 	replica->giving.offered = partition_entry_number(&replica->entry);
 	manager_tell(manager, target->peer.instance.id,
 		     &(struct copy_note){ .kind = COPY_NOTE_BID,
@@ -63,7 +59,6 @@ bool swap_offer(struct replica_manager *manager, struct replica *replica,
 					  .epoch = replica->entry.epoch,
 					  .change = replica->entry.change,
 					  .items = save_ms - RTE_MIN(save_ms, manager->now_ms) });
-	return true;
 }
 
 /* This reads only the table, because the commit may come after the owner has given the move up. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Faults, repairs, deaths and late messages at every step of three replica managers: `managers [--faults N] [--repairs N] [--deaths N] [--late N]
- * [--copies 1|2|3] [--witness 0|1] [--move 0|1] [--hasty 0|1] [--cancels 0|1] [--local 0|1] [--old NODE] [--table-bits N]`.
+ * [--copies 1|2|3] [--witness 0|1] [--move 0|1] [--hasty 0|1] [--cancels 0|1] [--local 0|1] [--table-bits N]`.
  */
 #include "tests/model/managers/managers.h"
 
@@ -87,13 +87,11 @@ int main(int argc, char **argv)
 		{ "--hasty", &model.is_hasty, 0, 1 },
 		{ "--cancels", &budgets->cancels, 0, 1 },
 		{ "--local", &model.is_local, 0, 1 },
-		{ "--old", &model.old_node, 0, NODES },
 		{ "--table-bits", &table_bits, 16, 32 },
 		{ 0 },
 	};
 
 	model.copies = 2;
-	model.old_node = NODES;
 	if (!model_read_options(options, argc, argv) || !visited_init(&model.visited, table_bits))
 		return 2;
 	begin(&model);

@@ -227,7 +227,6 @@ struct model {
 	uint32_t moves;       /* the partition, from node 0 to node 1, as the search begins */
 	uint32_t is_hasty;
 	uint32_t is_local; /* Owners acknowledge writes before their backups have them. */
-	uint32_t old_node; /* This node hands over as release 0.5.0 does. NODES means none. */
 	bool is_service_promised;
 	uint64_t begin_ms;
 	struct cluster_config config;

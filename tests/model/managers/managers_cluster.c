@@ -435,8 +435,7 @@ static struct node describe(const struct model *model, uint32_t index)
 		.id = id_of(index),
 		.generation = 1,
 		.state = NODE_ACTIVE,
-		.features = WIRE_FEATURES_OF_MEMBERS ^
-			    (index == model->old_node ? WIRE_FEATURE_SWAPS : 0),
+		.features = WIRE_FEATURES_OF_MEMBERS,
 		.data = node_address_ipv4((uint32_t)id_of(index), 1),
 		.weight = model->has_witness && index == NODES - 1 ? 0 : NODE_WEIGHT_DEFAULT,
 	};

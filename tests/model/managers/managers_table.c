@@ -80,7 +80,7 @@ static void check_planned_commit(struct model *model)
 {
 	const struct state *state = &model->state;
 
-	if (model->copies == 1 || model->old_node <= TARGET || state->victim != NODES)
+	if (model->copies == 1 || state->victim != NODES)
 		return;
 	for (uint32_t i = 0; i < NODES; i++) {
 		if (state->sites[i].worker.access != PARTITION_BY_ROUTE)

@@ -23,7 +23,6 @@ static uint32_t worker_count = 1;
 static uint8_t payload[2048];
 static struct wire_reply_op reply;
 static bool withholds;           /* all that the backup sends to the owner */
-static bool is_backup_old;       /* it does not say that it knows PUT_ANSWERED */
 static bool slows_writers;       /* of the next copy */
 static uint8_t added_flags;      /* to those of the backup's COPIED */
 static uint32_t answered_count;  /* such records */
@@ -48,18 +47,19 @@ static inline enum unit_fate decide(struct unit_cluster *network, uint32_t from,
 				    const uint8_t *frame, size_t size)
 {
 	const uint8_t *datagram = frame + PACKET_AT_UDP_PAYLOAD;
+	/* A frame of ARP has no kind, because it ends where a datagram would begin. */
+	const uint8_t kind =
+		size >= PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE ? datagram[WIRE_AT_KIND] : 0;
 
 	(void)network;
-	if ((is_backup_old || added_flags) && datagram[WIRE_AT_KIND] == WIRE_COPIED) {
+	if (added_flags && kind == WIRE_COPIED) {
 		uint8_t *changed = (uint8_t *)(uintptr_t)frame;
 		uint8_t *flags = &changed[PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE + 12];
 
 		*flags |= added_flags;
-		if (is_backup_old)
-			*flags &= (uint8_t)~WIRE_COPIED_JOINS;
 		wire_put_u16(changed + PACKET_AT_UDP_CHECKSUM, 0);
 	}
-	if (to == BACKUP && datagram[WIRE_AT_KIND] == WIRE_COPY)
+	if (to == BACKUP && kind == WIRE_COPY)
 		note_answers(datagram + WIRE_HEADER_SIZE + WIRE_COPY_HEAD_SIZE, frame + size);
 	return withholds && from == BACKUP && to == OWNER ? UNIT_DELAY : UNIT_DELIVER;
 }

@@ -111,25 +111,21 @@ static void the_next_owner_tells_the_cas_value(void)
 	unit_cluster_destroy(&cluster);
 }
 
-static void a_set_carries_its_answer_to_a_backup_that_knows_how(void)
+static void a_set_carries_its_answer_to_the_backup(void)
 {
-	for (uint32_t is_old = 0; is_old <= 1; is_old++) {
-		uint64_t version;
+	uint64_t version;
 
-		is_backup_old = is_old;
-		begin();
-		CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "22")));
-		version = reply.version;
-		CU_ASSERT_EQUAL(answered_count, is_old ? 0 : 2);
-		CU_ASSERT_EQUAL(answer_size_max, is_old ? sizeof(uint64_t) : 0);
-		query(WIRE_SET);
-		CU_ASSERT(reply.status == WIRE_OK && !(reply.flags & WIRE_REPLY_NOT_SEEN));
-		CU_ASSERT_EQUAL(reply.version, version);
-		CU_ASSERT(ask(unit_operation(WIRE_GET, KEY, NULL)));
-		CU_ASSERT(reply.value_size == 2 && memcmp(reply.value, "22", 2) == 0);
-		unit_cluster_destroy(&cluster);
-	}
-	is_backup_old = false;
+	begin();
+	CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "22")));
+	version = reply.version;
+	CU_ASSERT_EQUAL(answered_count, 2);
+	CU_ASSERT_EQUAL(answer_size_max, 0);
+	query(WIRE_SET);
+	CU_ASSERT(reply.status == WIRE_OK && !(reply.flags & WIRE_REPLY_NOT_SEEN));
+	CU_ASSERT_EQUAL(reply.version, version);
+	CU_ASSERT(ask(unit_operation(WIRE_GET, KEY, NULL)));
+	CU_ASSERT(reply.value_size == 2 && memcmp(reply.value, "22", 2) == 0);
+	unit_cluster_destroy(&cluster);
 }
 
 static struct answer_log *backup_log(void)
@@ -222,9 +218,7 @@ static void an_expiry_or_a_due_flush_is_no_unanswered_write(void)
 	}
 }
 
-/* The owner removes the key as for a request, but sends no answer. Release 0.5.0 does that for each
- * expiry.
- */
+/* The owner removes the key as for a request, but sends no answer. */
 static void an_unanswered_removal_casts_no_doubt_on_later_deletes(void)
 {
 	struct core *owner;
@@ -252,7 +246,7 @@ int main(void)
 		UNIT_TEST(the_next_owner_tells_the_cas_value),
 		UNIT_TEST(a_touch_that_the_copy_lacks_is_forgotten),
 		UNIT_TEST(a_removal_without_its_answer_may_be_of_a_meta),
-		UNIT_TEST(a_set_carries_its_answer_to_a_backup_that_knows_how),
+		UNIT_TEST(a_set_carries_its_answer_to_the_backup),
 		UNIT_TEST(a_miss_waits_for_the_write_that_has_expired),
 		UNIT_TEST(an_expiry_or_a_due_flush_is_no_unanswered_write),
 		UNIT_TEST(an_unanswered_removal_casts_no_doubt_on_later_deletes),

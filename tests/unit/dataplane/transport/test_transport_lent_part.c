@@ -70,6 +70,7 @@ static void a_part_arrives_whole_whether_it_waits_or_not(void)
 
 	begin();
 	unit_node_use_segments(&cluster.nodes[OWNER], true);
+	unit_node_use_segments(&cluster.nodes[BACKUP], true);
 	CU_ASSERT(upload(1));
 	for (uint32_t offset = 0; offset <= WIRE_PART_SIZE_BEST;
 	     offset += WIRE_PART_SIZE_BEST / 2) {

@@ -15,8 +15,9 @@ enum form {
 	SEALED = 1,
 	GATHERS = 2,
 	NARROW_ENTRY = 4,
-	OLD_OWNER = 8,
-	OLD_ENTRY = 16,
+	/* That node has no buffers for long datagrams. */
+	SHORT_OWNER = 8,
+	SHORT_ENTRY = 16,
 };
 
 #define NARROW_SIZE 500u
@@ -57,7 +58,7 @@ static void begin(unsigned form)
 	if (form & NARROW_ENTRY)
 		long_datagram_set_sizes(cluster.nodes[ENTRY].shared, NARROW_SIZE);
 	for (uint32_t node = OWNER; node <= ENTRY; node++) {
-		if (!(form & (node == OWNER ? OLD_OWNER : OLD_ENTRY)))
+		if (!(form & (node == OWNER ? SHORT_OWNER : SHORT_ENTRY)))
 			unit_node_use_segments(&cluster.nodes[node], form & GATHERS);
 		cluster.secrets[node].key_count = form & SEALED ? 1 : 0;
 		cluster.secrets[node].self.bytes[0] = (uint8_t)node;
@@ -183,21 +184,6 @@ static void the_long_reply_to_a_write_is_repeated(void)
 	end();
 }
 
-static void an_older_member_gets_no_segment(void)
-{
-	for (unsigned old = OLD_OWNER; old <= OLD_ENTRY; old *= 2) {
-		for (unsigned narrow = 0; narrow <= NARROW_ENTRY; narrow += NARROW_ENTRY) {
-			begin(GATHERS | old | narrow);
-			for (uint32_t size = 400; size < SIZE_MAX_TRIED; size += size / 2)
-				store_and_read(size);
-			CU_ASSERT_EQUAL(counter(OWNER, "segments_sent") +
-						counter(ENTRY, "segments_sent"),
-					0);
-			end();
-		}
-	}
-}
-
 /* ---- storage ---- */
 
 static uint64_t stored_bytes(void)
@@ -236,7 +222,7 @@ static void a_store_holds_as_many_values_as_by_uploads_and_renews_them(void)
 	const uint32_t count = fill_and_renew(0, 7300);
 
 	CU_ASSERT(count > 500);
-	CU_ASSERT_EQUAL(count, fill_and_renew(OLD_ENTRY, 7300));
+	CU_ASSERT_EQUAL(count, fill_and_renew(SHORT_ENTRY, 7300));
 }
 
 static void a_lower_limit_of_values_holds(void)
@@ -383,7 +369,7 @@ static void the_long_write_of_a_client_reaches_only_an_owner_that_takes_it(void)
 		check_read(unit_operation(WIRE_GET, "k", NULL), WIRE_LONG_VALUE_SIZE);
 		end();
 	}
-	begin(OLD_OWNER);
+	begin(SHORT_OWNER);
 	client = greet(ENTRY, 40000, true);
 	CU_ASSERT_EQUAL(set_in_segments(&client, 2000), WIRE_NOT_OWNER);
 	end();
@@ -417,7 +403,6 @@ int main(void)
 		UNIT_TEST(values_up_to_8_kib_take_one_round_trip),
 		UNIT_TEST(lost_doubled_and_late_segments_change_no_byte),
 		UNIT_TEST(the_long_reply_to_a_write_is_repeated),
-		UNIT_TEST(an_older_member_gets_no_segment),
 		UNIT_TEST(a_store_holds_as_many_values_as_by_uploads_and_renews_them),
 		UNIT_TEST(a_lower_limit_of_values_holds),
 		UNIT_TEST(only_reads_of_clients_that_asked_get_segments),
