@@ -77,18 +77,12 @@ int main(int argc, char **argv)
 	struct budgets *budgets = &model.state.budgets;
 	uint32_t table_bits = 24;
 	const struct model_option options[] = {
-		{ "--faults", &budgets->faults, 0, 3 },
-		{ "--repairs", &budgets->repairs, 0, 3 },
-		{ "--deaths", &budgets->deaths, 0, 1 },
-		{ "--late", &budgets->late, 0, LATE_MAX },
-		{ "--copies", &model.copies, 1, 3 },
-		{ "--witness", &model.has_witness, 0, 1 },
-		{ "--move", &model.moves, 0, 1 },
-		{ "--hasty", &model.is_hasty, 0, 1 },
-		{ "--cancels", &budgets->cancels, 0, 1 },
-		{ "--local", &model.is_local, 0, 1 },
-		{ "--table-bits", &table_bits, 16, 32 },
-		{ 0 },
+		{ "--faults", &budgets->faults, 0, 3 },   { "--repairs", &budgets->repairs, 0, 3 },
+		{ "--deaths", &budgets->deaths, 0, 1 },   { "--late", &budgets->late, 0, LATE_MAX },
+		{ "--copies", &model.copies, 1, 3 },      { "--witness", &model.has_witness, 0, 1 },
+		{ "--move", &model.moves, 0, 1 },         { "--hasty", &model.is_hasty, 0, 1 },
+		{ "--cancels", &budgets->cancels, 0, 1 }, { "--local", &model.is_local, 0, 1 },
+		{ "--table-bits", &table_bits, 16, 32 },  { 0 },
 	};
 
 	model.copies = 2;
