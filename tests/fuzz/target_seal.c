@@ -89,7 +89,8 @@ static uint32_t check_answers(void)
 		const uint8_t *datagram = frame + PACKET_AT_UDP_PAYLOAD;
 
 		FUZZ_CHECK(size <= PACKET_HEADERS_SIZE + UNIT_NODE_PAYLOAD_MAX);
-		if (datagram[WIRE_AT_KIND] == WIRE_REPLY)
+		FUZZ_CHECK(size > PACKET_HEADERS_SIZE);
+		if (unit_frame_kind(frame, size) == WIRE_REPLY)
 			continue;
 		FUZZ_CHECK(datagram[WIRE_AT_VERSION] == WIRE_SEAL_VERSION);
 		unit_cluster_send(&cluster, frame, size);

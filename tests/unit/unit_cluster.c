@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "dataplane/net/packet/packet_build.h"
 #include "tests/unit/unit.h"
@@ -101,12 +103,32 @@ void unit_cluster_introduce(struct unit_cluster *cluster)
 
 /* ---- life ---- */
 
+/* Returns an unreadable page that follows a writable one. */
+static uint8_t *guard_page_create(void)
+{
+	const size_t size = (size_t)getpagesize();
+	uint8_t *pages = mmap(NULL, 2 * size, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+	require(pages != MAP_FAILED && mprotect(pages, size, PROT_READ | PROT_WRITE) == 0,
+		"no memory");
+	return pages + size;
+}
+
+static void guard_page_destroy(uint8_t *page)
+{
+	const size_t size = (size_t)getpagesize();
+
+	if (page)
+		munmap(page - size, 2 * size);
+}
+
 void unit_cluster_create(struct unit_cluster *cluster, uint32_t node_count, uint32_t worker_count)
 {
 	memset(cluster, 0, sizeof(*cluster));
 	cluster->node_count = node_count;
 	cluster->flights = calloc(FLIGHTS_MAX, sizeof(*cluster->flights));
 	require(cluster->flights, "no memory");
+	cluster->guard_page = guard_page_create();
 	for (uint32_t i = 0; i < node_count; i++) {
 		const struct unit_node_options options = {
 			.worker_count = worker_count,
@@ -128,6 +150,7 @@ void unit_cluster_destroy(struct unit_cluster *cluster)
 	for (uint32_t i = 0; i < cluster->node_count; i++)
 		unit_node_destroy(&cluster->nodes[i]);
 	free(cluster->flights);
+	guard_page_destroy(cluster->guard_page);
 }
 
 void unit_cluster_advance(struct unit_cluster *cluster, uint64_t ms)
@@ -141,6 +164,13 @@ void unit_cluster_advance(struct unit_cluster *cluster, uint64_t ms)
 static bool is_arp(const uint8_t *frame)
 {
 	return wire_get_u16(frame + PACKET_AT_ETHERTYPE) == PACKET_ETHERTYPE_ARP;
+}
+
+uint8_t unit_frame_kind(const uint8_t *frame, size_t size)
+{
+	const size_t at = PACKET_AT_UDP_PAYLOAD + WIRE_AT_KIND;
+
+	return size > at && packet_is_udp(frame) ? frame[at] : 0;
 }
 
 /* The node that a frame is for; node_count or more: none. */
@@ -222,7 +252,7 @@ static bool move_one(struct unit_cluster *cluster)
 		size = unit_node_take(&cluster->nodes[node], frame);
 		if (size == 0)
 			continue;
-		travel(cluster, node, frame, size);
+		travel(cluster, node, memcpy(cluster->guard_page - size, frame, size), size);
 		return true;
 	}
 	if (cluster->flight_count == 0 || cluster->holds_delayed)

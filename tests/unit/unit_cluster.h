@@ -32,7 +32,9 @@ enum unit_fate {
 struct unit_cluster {
 	uint32_t node_count;
 	struct unit_node nodes[UNIT_CLUSTER_NODES_MAX];
-	/* Decides about each frame between nodes, and to clients; NULL delivers all. 'to' is UINT32_MAX for a client. */
+	/* Decides about each frame between nodes, and to clients; NULL delivers all. 'to' is UINT32_MAX for a client.
+	 * The frame may be one of ARP, so ask unit_frame_kind() first. Reading behind its end crashes.
+	 */
 	enum unit_fate (*decide)(struct unit_cluster *cluster, uint32_t from, uint32_t to,
 				 const uint8_t *frame, size_t size);
 	void *context;
@@ -53,7 +55,11 @@ struct unit_cluster {
 	bool holds_delayed;    /* frames put off stay so until unit_cluster_release() */
 	uint32_t flight_count; /* frames that were put off */
 	struct unit_flight *flights;
+	uint8_t *guard_page; /* A frame that travels ends where this unreadable page begins. */
 };
+
+/* Returns the enum wire_kind of the frame's datagram, or 0 if the frame has no datagram. */
+uint8_t unit_frame_kind(const uint8_t *frame, size_t size);
 
 /* 'node_count' nodes of 'worker_count' workers; node 0 owns all at epoch 1, and all know. Aborts when anything fails. */
 void unit_cluster_create(struct unit_cluster *cluster, uint32_t node_count, uint32_t worker_count);

@@ -43,9 +43,8 @@ static enum unit_fate record(struct unit_cluster *network, uint32_t from, uint32
 	CU_ASSERT_FATAL(tape_count < TAPE_MAX);
 	tape[tape_count].size = size;
 	memcpy(tape[tape_count++].frame, frame, size);
-	return withholds_forwards && frame[PACKET_AT_UDP_PAYLOAD + WIRE_AT_KIND] == WIRE_FORWARD
-		       ? UNIT_LOSE
-		       : UNIT_DELIVER;
+	return withholds_forwards && unit_frame_kind(frame, size) == WIRE_FORWARD ? UNIT_LOSE
+										  : UNIT_DELIVER;
 }
 
 static struct unit_flight last_of(enum wire_kind kind)

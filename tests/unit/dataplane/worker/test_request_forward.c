@@ -141,8 +141,8 @@ static enum unit_fate lose(struct unit_cluster *cluster, uint32_t from, uint32_t
 {
 	struct loss *loss = cluster->context;
 
-	(void)from, (void)to, (void)size;
-	if (loss->left == 0 || frame[PACKET_AT_UDP_PAYLOAD + WIRE_AT_KIND] != loss->kind)
+	(void)from, (void)to;
+	if (loss->left == 0 || unit_frame_kind(frame, size) != loss->kind)
 		return UNIT_DELIVER;
 	loss->left--;
 	return UNIT_LOSE;
