@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 void unit_skip(const char *reason)
 {
@@ -49,6 +50,30 @@ static bool is_chosen(const char *name)
 	return cases && *cases ? has_word(cases, name) : !except || !has_word(except, name);
 }
 
+static bool is_variable_of_product(const char *entry)
+{
+	static const char *const starts[] = { "GODWIT_", "GODWITD_", "NOTIFY_SOCKET=" };
+
+	for (size_t i = 0; i < sizeof(starts) / sizeof(starts[0]); i++) {
+		if (strncmp(entry, starts[i], strlen(starts[i])) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Removes the product's variables before each test, because they may name the user's cluster. */
+static void clear_variables(CU_pTest test, CU_pSuite suite)
+{
+	char **kept = environ;
+
+	(void)test, (void)suite;
+	for (char **entry = environ; *entry; entry++) {
+		if (!is_variable_of_product(*entry))
+			*kept++ = *entry;
+	}
+	*kept = NULL;
+}
+
 static void print_failed_case(CU_pTest test, CU_pSuite suite, CU_pFailureRecord failure)
 {
 	if (failure)
@@ -79,6 +104,7 @@ int unit_run(const char *suite_name, const struct unit_test *tests)
 		return EXIT_FAILURE;
 	}
 	setvbuf(stdout, NULL, _IONBF, 0);
+	CU_set_test_start_handler(clear_variables);
 	CU_set_test_complete_handler(print_failed_case);
 	CU_run_all_tests();
 	print_failures();

@@ -216,9 +216,6 @@ void ctl_run_steps(struct ctl_run *run, const struct fake_step *steps, const cha
 {
 	struct fake_admin *fake = calloc(1, sizeof(*fake));
 
-	unsetenv("GODWIT_SERVER");
-	unsetenv("GODWIT_ADMIN");
-	unsetenv("GODWIT_TOKEN_FILE");
 	memset(run, 0, sizeof(*run));
 	fake_admin_start(fake, steps, run->admin, sizeof(run->admin));
 	global_options_init(&run->ctl);

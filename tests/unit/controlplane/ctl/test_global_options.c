@@ -24,9 +24,6 @@ struct line {
 
 static void line_take(struct line *line, const char *const *words)
 {
-	unsetenv("GODWIT_SERVER");
-	unsetenv("GODWIT_ADMIN");
-	unsetenv("GODWIT_TOKEN_FILE");
 	memset(line, 0, sizeof(*line));
 	line->argv[line->argc++] = (char *)(uintptr_t) "godwitctl";
 	for (; *words; words++)

@@ -193,7 +193,6 @@ static void test_the_environment_names_a_server(void)
 	setenv("GODWIT_SERVER", "", 1);
 	check_taken(&options, "");
 	check_default_server(&options);
-	unsetenv("GODWIT_SERVER");
 }
 
 static void test_bad_values_name_their_option(void)
