@@ -28,6 +28,7 @@
 #include "controlplane/membership/node_record.h"
 #include "controlplane/migration/rebalance_driver.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/unit_machine.h"
 
 #define LOOPBACK 0x7f000001u
 /* No part takes more allocations. */
@@ -398,6 +399,15 @@ static void messages_of_others(void)
 	TRY("record", prepare_cluster, read_record, free);
 }
 
+/* Writes an address that no other run of this test has, and no node of this machine. */
+static void choose_address(char *text, size_t size, unsigned host)
+{
+	const unsigned a = (unsigned)getpid() / 200 % 200 + 10, b = (unsigned)getpid() % 200 + 10;
+
+	snprintf(text, size, "127.%u.%u.%u:%u", a, b, host,
+		 unit_free_ports(127u << 24 | a << 16 | b << 8 | host, 1));
+}
+
 /* ---- a life with little memory ---- */
 
 #define WAIT_MS 30000u
@@ -419,7 +429,7 @@ static struct cluster_daemon *start_second(void)
 	char listen[32];
 
 	*second = stage.options;
-	snprintf(listen, sizeof(listen), "%.*s8:7800", (int)strlen(stage.listen) - 6, stage.listen);
+	choose_address(listen, sizeof(listen), 8);
 	options_set_pair(second, "node.name=n2", stderr);
 	options_set_pair(second, "data.address=10.77.0.3/24", stderr);
 	options_set_pair(second, "cluster.bootstrap=off", stderr);
@@ -485,7 +495,7 @@ static void write_configuration(void)
 				   "  address: 10.0.0.1/24\n";
 	FILE *file;
 
-	snprintf(stage.path, sizeof(stage.path), "/tmp/godwit-memory-%d.yaml", (int)getpid());
+	snprintf(stage.path, sizeof(stage.path), "%s/node.yaml", unit_folder());
 	file = fopen(stage.path, "w");
 	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
 	fwrite(text, 1, sizeof(text) - 1, file);
@@ -499,8 +509,6 @@ static void be_quiet(int severity, const char *message)
 
 static void stage_init(void)
 {
-	/* an address that no other run of this test has */
-	unsigned a = (unsigned)getpid() / 200 % 200 + 10, b = (unsigned)getpid() % 200 + 10;
 	const struct option_origin origin = { "test", 0 };
 
 	event_set_log_callback(be_quiet);
@@ -509,7 +517,7 @@ static void stage_init(void)
 	setvbuf(stage.nowhere, NULL, _IONBF, 0);
 	stage.log = (struct log){ stage.nowhere, LOG_LEVEL_ERROR, &stage.world };
 	options_init(&stage.options);
-	snprintf(stage.listen, sizeof(stage.listen), "127.%u.%u.9:7800", a, b);
+	choose_address(stage.listen, sizeof(stage.listen), 9);
 	if (options_set_pair(&stage.options, "node.name=n1", stderr) != 0 ||
 	    options_set_pair(&stage.options, "cluster.insecure_bus=on", stderr) != 0 ||
 	    options_set_pair(&stage.options, "storage.partitions=64", stderr) != 0 ||
@@ -542,7 +550,6 @@ int main(void)
 
 	stage_init();
 	code = unit_run("out_of_memory", tests);
-	unlink(stage.path);
 	fclose(stage.nowhere);
 	return code;
 }

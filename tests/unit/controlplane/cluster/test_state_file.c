@@ -16,6 +16,7 @@
 
 #include "controlplane/table/table_message.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/unit_machine.h"
 
 #define PARTITIONS 16u
 #define CLUSTER_ID 77u
@@ -308,10 +309,7 @@ static bool grow_until_killed(struct stage *stage, uint32_t call_count)
 		waitpid(child, &status, 0);
 	}
 	if (!WIFSTOPPED(status)) {
-		if (WIFEXITED(status) && WEXITSTATUS(status) == ENOSYS)
-			unit_skip("qemu-user has no ptrace()");
-		else
-			CU_ASSERT_EQUAL(status, 0);
+		CU_ASSERT_EQUAL(status, 0);
 		return true;
 	}
 	kill(child, SIGKILL);
@@ -324,6 +322,8 @@ static void a_crash_at_any_step_of_growing_keeps_the_state(void)
 	bool has_finished = false;
 	struct stage stage;
 
+	if (unit_skip_without_ptrace())
+		return;
 	stage_begin(&stage);
 	for (uint32_t calls = 0; !has_finished; calls++) {
 		char text[32];

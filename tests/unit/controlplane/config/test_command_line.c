@@ -4,6 +4,7 @@
 #include "controlplane/config/options_machine.h"
 #include "controlplane/daemon/host/dataplane_options.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/unit_machine.h"
 
 #include <arpa/inet.h>
 #include <arpa/inet.h>
@@ -367,8 +368,8 @@ static void a_password_may_follow_an_address_of_ipv6(void)
 
 	PARSE(&f, "--memcached", "-l", "127.0.0.1,::");
 	PRINTS(&f, "listen: 127.0.0.1:11211");
-	if (node_address_is_ipv4((struct node_address[]){ node_address_everywhere(0) }))
-		return; /* this host has no IPv6 */
+	if (unit_skip_without_ipv6())
+		return;
 	PARSE(&f, "--memcached", "-l", "::", "-Y", "/dev/null");
 	PRINTS(&f, "listen: '[::]:11211'");
 }

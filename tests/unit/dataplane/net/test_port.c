@@ -14,6 +14,7 @@
 #include "dataplane/net/port.h"
 #include "dataplane/net/port_restart.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/unit_machine.h"
 
 #define ERROR_SIZE 256u
 
@@ -23,7 +24,7 @@ static struct port_options memif_options(bool server)
 
 	options.ipv4 = server ? 0x0a630001 : 0x0a630002;
 	options.ipv4_prefix = 24;
-	snprintf(options.device, sizeof(options.device), "/tmp/unit-port-%d.sock", (int)getpid());
+	snprintf(options.device, sizeof(options.device), "%s/memif", unit_folder());
 	return options;
 }
 
@@ -162,10 +163,8 @@ static void tap_creates_its_interface(void)
 	struct port *second = NULL;
 	struct port *port;
 
-	if (geteuid() != 0 || access("/dev/net/tun", F_OK) != 0) {
-		unit_skip("needs root and /dev/net/tun");
+	if (unit_skip_without_tap())
 		return;
-	}
 	snprintf(options.device, sizeof(options.device), "dct%d", (int)getpid() % 100000);
 	port = open_port(&options, "pt", 2);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(port);
@@ -210,10 +209,8 @@ static void a_port_is_set_up_again(void)
 	struct rte_mbuf *mbuf;
 	struct port *port;
 
-	if (geteuid() != 0 || access("/dev/net/tun", F_OK) != 0) {
-		unit_skip("needs root and /dev/net/tun");
+	if (unit_skip_without_tap())
 		return;
-	}
 	snprintf(options.device, sizeof(options.device), "dcr%d", (int)getpid() % 100000);
 	port = open_port(&options, "pr", 2);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(port);
@@ -293,9 +290,10 @@ static void what_cannot_be_opened_is_said_in_one_line(void)
 		struct port_needs needs = { .name = "px", .queues = 1 };
 		struct port *port = NULL;
 		char error[ERROR_SIZE] = "";
-		bool lacks_right = geteuid() != 0 && (cases[i].kind == PORT_AF_PACKET ||
-						      cases[i].kind == PORT_AF_XDP);
-		const char *expected = lacks_right ? "run as root or with" : cases[i].error;
+		bool lacks_right =
+			!unit_can_open_packet_socket() &&
+			(cases[i].kind == PORT_AF_PACKET || cases[i].kind == PORT_AF_XDP);
+		const char *expected = lacks_right ? "CAP_NET_RAW" : cases[i].error;
 
 		if (cases[i].device)
 			snprintf(options.device, sizeof(options.device), "%s", cases[i].device);
@@ -324,6 +322,8 @@ int main(void)
 		{ NULL, NULL },
 	};
 
+	/* The taps stay out of the machine's network wherever a namespace is allowed. */
+	unit_enter_network_with_sysfs();
 	unit_eal_init();
 	return unit_run("port", tests);
 }

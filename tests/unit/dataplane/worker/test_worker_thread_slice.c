@@ -34,8 +34,10 @@ static void test_turns_become_short_and_nothing_else_changes(void)
 	after = read_attributes();
 	CU_ASSERT_EQUAL(after.policy, before.policy);
 	CU_ASSERT_EQUAL(after.nice, before.nice);
-	/* a kernel that has no such turns tells 0 */
-	CU_ASSERT_EQUAL(after.runtime_ns, before.runtime_ns == 0 ? 0 : 300000);
+	if (before.runtime_ns == 0 && after.runtime_ns == 0)
+		unit_skip("this kernel lets no thread choose its time slice");
+	else
+		CU_ASSERT_EQUAL(after.runtime_ns, 300000);
 }
 
 int main(void)

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "tests/unit/unit.h"
+#include "tests/unit/unit_machine.h"
 
 #define SEEDS 400u
 #define FILE_SIZE_MAX 2048u
@@ -441,9 +442,8 @@ static void a_look_tells_what_happened(void)
 	clean();
 }
 
-static void the_next_file_has_the_rights_of_the_last(void)
+static void check_rights_are_kept(gid_t group)
 {
-	gid_t group = geteuid() == 0 ? 1234 : getegid();
 	struct snapshot_file *file;
 	struct snapshot_head head;
 	struct stat about;
@@ -458,6 +458,19 @@ static void the_next_file_has_the_rights_of_the_last(void)
 	CU_ASSERT_EQUAL(about.st_gid, group);
 	snapshot_file_close(file);
 	clean();
+}
+
+static void the_next_file_has_the_rights_of_the_last(void)
+{
+	check_rights_are_kept(getegid());
+}
+
+static void the_next_file_has_the_group_of_the_last(void)
+{
+	const gid_t other = getegid() + 1;
+
+	if (!unit_skip_without_group(other))
+		check_rights_are_kept(other);
 }
 
 static void every_error_of_the_disk_fails_the_save(void)
@@ -488,6 +501,7 @@ int main(void)
 		UNIT_TEST(a_note_is_no_change_and_hides_none),
 		UNIT_TEST(it_tells_whether_it_has_kept_a_snapshot),
 		UNIT_TEST(the_next_file_has_the_rights_of_the_last),
+		UNIT_TEST(the_next_file_has_the_group_of_the_last),
 		UNIT_TEST(every_error_of_the_disk_fails_the_save),
 		{ NULL, NULL },
 	};

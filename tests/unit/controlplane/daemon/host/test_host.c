@@ -80,8 +80,10 @@ static void cpus_outside_the_affinity_may_be_named(void)
 	cpu_set_t all, one;
 
 	host_read(&before);
-	if (before.cpu_count < 2)
+	if (before.cpu_count < 2) {
+		unit_skip("needs two CPUs");
 		return;
+	}
 	sched_getaffinity(0, sizeof(all), &all);
 	CPU_ZERO(&one);
 	CPU_SET(before.cpus[0], &one);

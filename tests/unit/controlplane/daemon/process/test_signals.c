@@ -20,8 +20,11 @@ static int end_by(int signal, void (*handler)(int))
 
 	if (pid == 0) {
 		prctl(PR_SET_DUMPABLE, 0);
-		/* ASan has handlers of its own for faults */
-		if (handler || signal == SIGBUS || signal == SIGFPE || signal == SIGSEGV)
+		/* ASan has handlers of its own for faults, and a shell starts its background jobs
+		 * with SIGINT and SIGQUIT ignored.
+		 */
+		if (handler || signal == SIGBUS || signal == SIGFPE || signal == SIGSEGV ||
+		    signal == SIGINT || signal == SIGQUIT)
 			(void)!sigaction(signal, &(struct sigaction){ .sa_handler = handler },
 					 NULL);
 		signals_prepare();

@@ -2,23 +2,26 @@
 /* Default routes in a network of the test's own. */
 #include "dataplane/net/host/port_host.h"
 
-#include <sched.h>
 #include <stdbool.h>
-#include <stdlib.h>
 #include <sys/mount.h>
-#include <unistd.h>
 
 #include "tests/unit/unit.h"
+#include "tests/unit/unit_machine.h"
 
-/* Leaves the machine's network for an empty one, and /sys for that one's. */
+/* Gives the test a network and a /sys of its own, or skips it and returns false. */
 static bool enter_empty_network(void)
 {
-	return unshare(CLONE_NEWNET | CLONE_NEWNS) == 0 &&
-	       mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
-	       mount("sysfs", "/sys", "sysfs", 0, NULL) == 0 &&
-	       system("ip link add card type veth peer name far && ip link set card up && "
-		      "ip link set far up && ip link add link card name upper type macvlan && "
-		      "ip link set upper up 2>/dev/null") == 0;
+	if (!unit_enter_network_with_sysfs()) {
+		unit_skip("cannot make a network namespace and mount its /sys");
+		return false;
+	}
+	if (!unit_shell("ip link add card type veth peer name far\n"
+			"ip link add link card name upper type macvlan\n"
+			"for name in card far upper; do ip link set $name up; done")) {
+		unit_skip("cannot make a veth and a macvlan with ip");
+		return false;
+	}
+	return true;
 }
 
 static void expect(const char *device, const char *interface)
@@ -31,15 +34,13 @@ static void expect(const char *device, const char *interface)
 
 static void shell(const char *command)
 {
-	CU_ASSERT_EQUAL(system(command), 0);
+	CU_ASSERT_TRUE(unit_shell(command));
 }
 
 static void a_default_route_is_found_wherever_it_is(void)
 {
-	if (!enter_empty_network()) {
-		unit_skip("needs root, for a network namespace");
+	if (!enter_empty_network())
 		return;
-	}
 	shell("ip address add 10.9.0.1/24 dev card && ip address add 10.9.1.1/24 dev upper");
 	expect("card", NULL);
 	shell("ip route add default via 10.9.0.2 dev card");
@@ -56,28 +57,28 @@ static void a_default_route_is_found_wherever_it_is(void)
 	/* routes that lead nowhere take nothing */
 	shell("ip route del default && ip route add unreachable default");
 	expect("card", NULL);
-	if (access("/proc/net/if_inet6", F_OK) == 0) {
-		shell("ip -6 route add default dev card");
-		expect("card", "card");
-	}
+}
+
+static void a_default_route_of_ipv6_is_found(void)
+{
+	if (unit_skip_without_ipv6() || !enter_empty_network())
+		return;
+	shell("ip -6 route add default dev card");
+	expect("card", "card");
 }
 
 static void addresses_of_the_host_are_found_likewise(void)
 {
 	char found[IF_NAMESIZE] = "";
 
-	if (geteuid() != 0) {
-		unit_skip("needs root, for a network namespace");
+	if (!enter_empty_network())
 		return;
-	}
-	shell("ip address flush dev card && ip address flush dev upper");
 	CU_ASSERT_FALSE(port_host_address_by("card", found));
 	shell("ip address add 10.9.1.1/24 dev upper");
 	CU_ASSERT_TRUE(port_host_address_by("card", found));
 	CU_ASSERT_STRING_EQUAL(found, "upper");
 	CU_ASSERT_FALSE(port_host_address_by("far", found));
 	CU_ASSERT_FALSE(port_host_address_by("0000:01:00.0", found));
-	shell("ip address add 10.9.0.1/24 dev card");
 }
 
 /* An unknown state is no free one. */
@@ -85,12 +86,10 @@ static void what_cannot_be_read_is_an_error(void)
 {
 	char found[IF_NAMESIZE];
 
-	if (geteuid() != 0 || umount2("/sys", MNT_DETACH) != 0 ||
-	    mount("none", "/sys", "tmpfs", 0, NULL) != 0) {
-		unit_skip("needs root, to hide /sys");
+	if (!enter_empty_network())
 		return;
-	}
-	shell("ip route replace default via 10.9.0.2 dev card");
+	shell("ip address add 10.9.0.1/24 dev card && ip route add default via 10.9.0.2 dev card");
+	CU_ASSERT_EQUAL_FATAL(mount("none", "/sys", "tmpfs", 0, NULL), 0);
 	CU_ASSERT_TRUE(port_host_route_by("far", found) < 0);
 }
 
@@ -98,6 +97,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_default_route_is_found_wherever_it_is),
+		UNIT_TEST(a_default_route_of_ipv6_is_found),
 		UNIT_TEST(addresses_of_the_host_are_found_likewise),
 		UNIT_TEST(what_cannot_be_read_is_an_error),
 		{ NULL, NULL },

@@ -2,10 +2,7 @@
 /* The bypass takes the node's datagrams from a veth, and no other frame. The test has a network namespace of its own. */
 #include <net/if.h>
 #include <poll.h>
-#include <sched.h>
-#include <spawn.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "dataplane/net/packet/packet_build.h"
@@ -13,6 +10,7 @@
 #include "dataplane/net/socket/port_hops.h"
 #include "dataplane/net/port_wake.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/unit_machine.h"
 
 #define NODE 0x0a4d0002u
 #define CLIENT 0x0a4d0001u
@@ -27,14 +25,11 @@ struct scene {
 	struct port_socket wire; /* sends from the other end of the veth */
 };
 
-static bool shell(char *commands)
+static bool skip_without_network(void)
 {
-	char *arguments[] = { "sh", "-ec", commands, NULL };
-	int status = 1;
-	pid_t child;
-
-	return posix_spawnp(&child, "sh", NULL, NULL, arguments, environ) == 0 &&
-	       waitpid(child, &status, 0) == child && status == 0;
+	if (!has_network)
+		unit_skip("cannot make a network namespace with a veth");
+	return !has_network;
 }
 
 static bool open_scene(struct scene *scene)
@@ -48,12 +43,14 @@ static bool open_scene(struct scene *scene)
 		.name = "by", .queues = 2, .udp_port_base = UDP_PORT, .mbufs_held = 256
 	};
 	char error[512] = "";
-	int result = has_network ? port_open(&scene->port, &options, &needs, error, sizeof(error))
-				 : -EPERM;
+	int result;
 
+	if (skip_without_network())
+		return false;
+	result = port_open(&scene->port, &options, &needs, error, sizeof(error));
 	if (result == -EPERM || result == -ENOSYS || result == -EAFNOSUPPORT ||
 	    result == -ENOBUFS) {
-		unit_skip("needs root and a kernel with AF_XDP");
+		unit_skip("cannot load an XDP program or open an AF_XDP socket");
 		return false;
 	}
 	fputs(error, stdout);
@@ -173,13 +170,12 @@ static void next_hops_are_the_kernels(void)
 {
 	const uint64_t through_kernel = 0x024700000001;
 
-	if (!has_network) {
-		unit_skip("needs root");
+	if (skip_without_network())
 		return;
-	}
-	CU_ASSERT_TRUE_FATAL(shell("ip neighbour add 10.77.0.5 lladdr 02:00:00:00:00:05 dev node\n"
-				   "ip route add 10.1.0.0/16 via 10.77.0.5\n"
-				   "ip route add 10.2.0.0/16 via 10.77.0.5 dev wire onlink"));
+	CU_ASSERT_TRUE_FATAL(
+		unit_shell("ip neighbour add 10.77.0.5 lladdr 02:00:00:00:00:05 dev node\n"
+			   "ip route add 10.1.0.0/16 via 10.77.0.5\n"
+			   "ip route add 10.2.0.0/16 via 10.77.0.5 dev wire onlink"));
 	CU_ASSERT_EQUAL(hop_to(0x0a4d0005), 0x020000000005);
 	CU_ASSERT_EQUAL(hop_to(0x0a010009), 0x020000000005);
 	CU_ASSERT_EQUAL(hop_to(0x0a020009), through_kernel);
@@ -199,10 +195,10 @@ int main(void)
 		{ NULL, NULL },
 	};
 
-	has_network = unshare(CLONE_NEWNET) == 0 &&
-		      shell("ip link add node type veth peer name wire\n"
-			    "for name in lo node wire; do ip link set $name up; done\n"
-			    "ip address add 10.77.0.2/24 dev node");
+	has_network = unit_enter_network() &&
+		      unit_shell("ip link add node type veth peer name wire\n"
+				 "for name in lo node wire; do ip link set $name up; done\n"
+				 "ip address add 10.77.0.2/24 dev node");
 	unit_eal_init();
 	return unit_run("port_bypass", tests);
 }

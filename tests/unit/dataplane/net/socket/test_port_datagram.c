@@ -14,6 +14,7 @@
 #include "dataplane/net/port_wake.h"
 #include "dataplane/wire/wire_segment.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/unit_machine.h"
 
 #define NODE 0x7f000009u
 #define CLIENT 0x7f000001u
@@ -21,7 +22,11 @@
 
 static uint16_t port_base(void)
 {
-	return (uint16_t)(20000 + getpid() % 20000);
+	static uint16_t base;
+
+	if (base == 0)
+		base = unit_free_ports(NODE, 2);
+	return base;
 }
 
 static int try_port(struct port **port, const char *name, uint32_t ipv4, char *error)
