@@ -17,6 +17,7 @@
 #include "dataplane/core/request_reply.h"
 #include "dataplane/worker/core_loop.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/unit_machine.h"
 #include "tests/unit/unit_node.h"
 
 #define ERROR_SIZE 256u
@@ -34,8 +35,7 @@ static struct port_options memif_side(bool server)
 
 	options.ipv4 = server ? UNIT_NODE_IPV4 : 0x0a010102;
 	memcpy(options.mac, server ? node_mac : client_mac, sizeof(options.mac));
-	snprintf(options.device, sizeof(options.device), "/tmp/unit-dataplane-%d.sock",
-		 (int)getpid());
+	snprintf(options.device, sizeof(options.device), "%s/memif", unit_folder());
 	return options;
 }
 
@@ -86,12 +86,21 @@ static void scene_end(struct scene *scene)
 	dataplane_destroy(scene->dataplane);
 }
 
+/* Returns the sequence number of the frame's datagram, or 0 for a frame of ARP. */
+static uint32_t sequence_of(const uint8_t *frame, size_t size)
+{
+	if (size < PACKET_HEADERS_SIZE + WIRE_HEADER_SIZE)
+		return 0;
+	return wire_get_u32(frame + PACKET_AT_UDP_PAYLOAD + WIRE_AT_SEQUENCE);
+}
+
 /* Sends a frame and copies the answer's, of at most 2048 bytes; its size, 0 when there is none within 'wait_ms'. */
 static size_t exchange_frame(struct scene *scene, const uint8_t *frame, size_t size,
 			     uint8_t *answer, uint32_t wait_ms)
 {
 	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(scene->port->pool);
 	struct rte_mbuf *received = NULL;
+	const uint32_t sequence = sequence_of(frame, size);
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mbuf);
 	while (port_receive(scene->port, 0, &received, 1) == 1)
@@ -103,7 +112,9 @@ static size_t exchange_frame(struct scene *scene, const uint8_t *frame, size_t s
 			size = received->data_len;
 			memcpy(answer, rte_pktmbuf_mtod(received, void *), size);
 			rte_pktmbuf_free(received);
-			return size;
+			/* A late answer to an earlier request is passed over. */
+			if (sequence_of(answer, size) == sequence)
+				return size;
 		}
 		usleep(100);
 	}
@@ -439,6 +450,7 @@ static void a_node_answers_and_reports(void)
 		CU_ASSERT_EQUAL(ask(&scene, 1 - i % WORKERS, WIRE_EXISTS, key, "", WAIT_MS),
 				WIRE_OK);
 	}
+	await_replies(&scene, 1 + 2 + 128); /* A worker counts a frame after it has sent it. */
 	for (uint32_t i = 0; i < WORKERS; i++) {
 		dataplane_worker_status(scene.dataplane, i, &after[i]);
 		CU_ASSERT_TRUE(after[i].heartbeats > before[i].heartbeats);
@@ -487,7 +499,6 @@ static void a_drained_node_takes_no_new_work(void)
 	dataplane_drain(scene.dataplane, 5000); /* nothing to drain */
 	/* it may start again, with what it stored */
 	CU_ASSERT_EQUAL_FATAL(dataplane_start(scene.dataplane), 0);
-	usleep(200000); /* what waited in the ring is answered, too */
 	CU_ASSERT_EQUAL(ask(&scene, 1, WIRE_EXISTS, "k", "", WAIT_MS), WIRE_OK);
 	scene_end(&scene);
 }
@@ -624,7 +635,6 @@ static void a_partition_leaves_and_comes_back(void)
 	status = ask(&scene, 1, WIRE_EXISTS, key, "", 10);
 	CU_ASSERT(status == -1 || status == WIRE_RETRY);
 	fence(&scene, PARTITION_BY_ROUTE);
-	usleep(10000);
 	CU_ASSERT_EQUAL(ask(&scene, 1, WIRE_EXISTS, key, "", WAIT_MS), WIRE_NOT_FOUND);
 	for (uint32_t i = 1; i < MOVED_KEYS; i++) {
 		moving_key(i, key);
@@ -687,16 +697,24 @@ static void an_idle_node_sleeps_if_it_may(void)
 	struct dataplane_options options = good_options();
 	struct worker_status before, after;
 	struct scene scene;
+	uint64_t began, elapsed_us;
 
 	scene_begin(&scene, &options);
 	usleep(300000);
+	for (uint32_t ms = 0; ms < WAIT_MS && counter(&scene, "sleeps") <= 10; ms++)
+		usleep(1000);
 	CU_ASSERT_TRUE(counter(&scene, "sleeps") > 10);
+	began = rte_rdtsc();
 	dataplane_worker_status(scene.dataplane, 0, &before);
-	usleep(200000);
-	dataplane_worker_status(scene.dataplane, 0, &after);
+	after = before;
+	for (uint32_t ms = 0; ms < WAIT_MS && after.heartbeats == before.heartbeats; ms += 200) {
+		usleep(200000);
+		dataplane_worker_status(scene.dataplane, 0, &after);
+	}
+	elapsed_us = (rte_rdtsc() - began) * 1000000 / rte_get_tsc_hz();
 	CU_ASSERT_TRUE(after.heartbeats > before.heartbeats);
-	CU_ASSERT_TRUE(after.heartbeats - before.heartbeats <
-		       4000); /* 50 us at least between two turns */
+	/* At least 50 us pass between two turns. */
+	CU_ASSERT_TRUE(after.heartbeats - before.heartbeats < elapsed_us / 50);
 	scene_end(&scene);
 	options.idle = IDLE_SPIN;
 	scene_begin(&scene, &options);

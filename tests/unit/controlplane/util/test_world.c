@@ -9,13 +9,15 @@
 static void clocks_advance_and_agree_with_the_calendar(void)
 {
 	struct world world;
-	uint64_t first, unix_s = (uint64_t)time(NULL);
+	uint64_t first, told_s, unix_s = (uint64_t)time(NULL);
 
 	world_os_init(&world);
 	first = world_now_ms(&world);
 	nanosleep(&(struct timespec){ .tv_nsec = 5000000 }, NULL);
 	CU_ASSERT(world_now_ms(&world) >= first + 4);
-	CU_ASSERT(world_unix_ms(&world) / 1000 - unix_s <= 2);
+	told_s = world_unix_ms(&world) / 1000;
+	/* time() may lag by a tick of the kernel. */
+	CU_ASSERT(told_s >= unix_s && told_s <= (uint64_t)time(NULL) + 1);
 }
 
 static void cpu_time_is_the_threads_own(void)

@@ -75,13 +75,19 @@ static void finish(SSL *client)
 		poll(&answer, 1, PATIENCE_MS);
 }
 
+/* Waits again after EINTR, with which epoll_wait() fails when a stopped process goes on. */
+static int await_event(const struct stage *stage, struct epoll_event *event, int ms)
+{
+	return (int)TEMP_FAILURE_RETRY(epoll_wait(stage->epoll, event, 1, ms));
+}
+
 /* 'outcome' is "done", "left", or a part of the failure. */
 static void expect_arrival(const struct stage *stage, const char *outcome)
 {
 	struct epoll_event event;
 	struct front_incoming *arrival;
 
-	CU_ASSERT_EQUAL_FATAL(epoll_wait(stage->epoll, &event, 1, PATIENCE_MS), 1);
+	CU_ASSERT_EQUAL_FATAL(await_event(stage, &event, PATIENCE_MS), 1);
 	arrival = (void *)(uintptr_t)event.data.u64;
 	CU_ASSERT_PTR_NOT_NULL(strstr(arrival->tls       ? "done"
 				      : arrival->failure ? arrival->failure
@@ -214,7 +220,7 @@ static void silent_clients_give_way_when_connections_are_scarce(void)
 
 	begin(&stage, (struct front_handshake_limits){ 1, NEVER_MS, 10, 2 });
 	first = connect_client(&stage);
-	CU_ASSERT_EQUAL(epoll_wait(stage.epoll, &(struct epoll_event){ 0 }, 1, 150), 0);
+	CU_ASSERT_EQUAL(await_event(&stage, &(struct epoll_event){ 0 }, 150), 0);
 	second = connect_client(&stage);
 	expect_arrival(&stage, "scarce");
 	expect_arrival(&stage, "scarce");

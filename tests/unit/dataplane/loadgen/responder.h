@@ -368,6 +368,16 @@ static inline struct responder *responder_create(void)
 	return r;
 }
 
+/* Returns a new responder that has the faults and the number of workers of 'model'. */
+static inline struct responder *responder_create_like(const struct responder *model)
+{
+	struct responder *r = responder_create();
+
+	if (r)
+		memcpy(r, model, offsetof(struct responder, requests));
+	return r;
+}
+
 static inline bool responder_start(struct responder *r)
 {
 	uint16_t port = (uint16_t)(20000 + getpid() % 20000);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/core/core_clock.h"
 #include "dataplane/loadgen/report.h"
 #include "dataplane/loadgen/runner.h"
 #include "dataplane/loadgen/transport_socket.h"
@@ -10,6 +11,9 @@
 #include "tests/unit/unit.h"
 
 #define KEYS 2000u
+/* This is half of the shortest time that a run measures. */
+#define PAUSE_NS_MAX UINT64_C(150000000)
+#define RUNS_MAX 4u
 
 /* One run: its options, the server, and what came out. */
 struct trial {
@@ -81,7 +85,7 @@ static void fill_settings(struct trial *trial)
 	};
 }
 
-static void trial_run(struct trial *trial)
+static void trial_run_once(struct trial *trial)
 {
 	const struct node_address server = node_address_ipv4(INADDR_LOOPBACK, 0);
 	struct runner_pthreads pthreads = { 0 };
@@ -106,6 +110,51 @@ static void trial_fini(struct trial *trial)
 	ledger_destroy(trial->settings.ledger);
 	runner_result_fini(&trial->result);
 	responder_destroy(trial->responder);
+}
+
+struct pause_watch {
+	_Atomic bool is_over;
+	bool has_seen_pause;
+};
+
+static void *watch_for_pauses(void *context)
+{
+	struct pause_watch *watch = context;
+	uint64_t now_ns = core_clock_read_ns(CLOCK_MONOTONIC);
+
+	for (bool is_last = false; !is_last;) {
+		const uint64_t before_ns = now_ns;
+
+		usleep(10000);
+		is_last = watch->is_over;
+		now_ns = core_clock_read_ns(CLOCK_MONOTONIC);
+		watch->has_seen_pause |= now_ns - before_ns > PAUSE_NS_MAX;
+	}
+	return NULL;
+}
+
+/* Runs the trial, and runs it anew if the machine has paused this process meanwhile. The generator
+ * measures for a real time, which a pause can use up. A run that ends with an error stands.
+ */
+static void trial_run(struct trial *trial)
+{
+	struct trial next = *trial;
+
+	for (uint32_t run = 1;; run++) {
+		struct pause_watch watch = { false, false };
+		pthread_t thread;
+
+		CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, watch_for_pauses, &watch), 0);
+		trial_run_once(trial);
+		watch.is_over = true;
+		pthread_join(thread, NULL);
+		if (!watch.has_seen_pause || trial->status != 0 || run == RUNS_MAX)
+			return;
+		next.responder = responder_create_like(trial->responder);
+		CU_ASSERT_PTR_NOT_NULL_FATAL(next.responder);
+		trial_fini(trial);
+		*trial = next;
+	}
 }
 
 static uint64_t sum(const struct trial *trial, size_t counter)
@@ -634,7 +683,7 @@ static unsigned trial_run_steps(struct trial *trial, const char *input, char *ou
 	close(fds[1]);
 	trial->plan.steps = fmemopen(output, size, "w");
 	trial->plan.steps_fd = fds[0];
-	trial_run(trial);
+	trial_run_once(trial);
 	fclose(trial->plan.steps);
 	close(fds[0]);
 	for (; *output; output++)

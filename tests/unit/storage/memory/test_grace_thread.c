@@ -261,7 +261,11 @@ static void test_no_grace_period_runs_unless_wanted(void)
 	CU_ASSERT(wait_until_all_is_freed(node));
 	started = __atomic_load_n(&node->period.started, __ATOMIC_RELAXED);
 	CU_ASSERT(started > 0);
-	pause_us(20000);
+	for (uint32_t ms = 0; ms < WAIT_MS; ms += 20) {
+		pause_us(20000);
+		if (__atomic_load_n(&node->housekeeping_calls, __ATOMIC_RELAXED) > 1)
+			break;
+	}
 	CU_ASSERT_EQUAL(__atomic_load_n(&node->period.started, __ATOMIC_RELAXED), started);
 	CU_ASSERT(__atomic_load_n(&node->housekeeping_calls, __ATOMIC_RELAXED) > 1);
 	node_stop(node);

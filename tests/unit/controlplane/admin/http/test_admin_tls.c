@@ -2,15 +2,35 @@
 /* Where and in which order the handshakes of HTTPS are done. Their limits are tested with the thread, in test_front_handshakes.c. */
 #include "controlplane/admin/http/admin_tls.h"
 
+#include <fcntl.h>
+#include <linux/sockios.h>
+#include <poll.h>
 #include <signal.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 
+#include "dataplane/core/core_clock.h"
 #include "dataplane/front/front.h"
 #include "tests/unit/tls_fixture.h"
 
 #define STALLED_COUNT (7 * ADMIN_TLS_HANDSHAKES_MAX)
+#define PATIENCE_MS 60000
 
 static struct tls_fixture fixture;
+/* While this is not 0, the monotonic clock stands at this time. */
+static _Atomic long monotonic_ms;
+
+/* This replaces the C library's function, so that a handshake ages only when the test says so. */
+int clock_gettime(clockid_t id, struct timespec *time)
+{
+	const long ms = monotonic_ms;
+
+	if (id != CLOCK_MONOTONIC || ms == 0)
+		return (int)syscall(SYS_clock_gettime, id, time);
+	*time = (struct timespec){ ms / 1000, ms % 1000 * 1000000 };
+	return 0;
+}
 
 static uint64_t read_still_clock(void *context)
 {
@@ -35,6 +55,40 @@ static int connect_to(struct admin_tls *tls, const char *first_bytes)
 	return pair[0];
 }
 
+static bool has_event(int fd, short event, int wait_ms)
+{
+	return poll(&(struct pollfd){ .fd = fd, .events = event }, 1, wait_ms) == 1;
+}
+
+/* Waits until the client's handshake has begun, which takes its bytes out of the socket. */
+static void await_handshake(int fd)
+{
+	int unread = 1;
+
+	for (int ms = 0; ms < PATIENCE_MS && ioctl(fd, SIOCOUTQ, &unread) == 0 && unread > 0; ms++)
+		usleep(1000);
+	CU_ASSERT_EQUAL_FATAL(unread, 0);
+}
+
+/* Connects a client, and returns when it waits in line. The thread takes events in their order, so
+ * that is true once it has dismissed a later client, which leaves without a byte.
+ */
+static SSL *join_line(struct admin_tls *tls)
+{
+	const int fd = connect_to(tls, "");
+	SSL *client = tls_fixture_client(&fixture, PEM_ANN, fd);
+	int later;
+
+	fcntl(fd, F_SETFL, O_NONBLOCK);
+	CU_ASSERT_EQUAL(SSL_get_error(client, SSL_do_handshake(client)), SSL_ERROR_WANT_READ);
+	fcntl(fd, F_SETFL, 0);
+	later = connect_to(tls, "");
+	shutdown(later, SHUT_WR);
+	CU_ASSERT_TRUE(has_event(later, POLLRDHUP, PATIENCE_MS));
+	close(later);
+	return client;
+}
+
 /* The event loop does not run until the client's handshake is complete. */
 static void a_prober_passes_a_storm_without_the_control_thread(void)
 {
@@ -48,22 +102,20 @@ static void a_prober_passes_a_storm_without_the_control_thread(void)
 	SSL *prober;
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(tls);
-	/* A storm leaves a client 200 ms, and an emulator needs longer for a first handshake. */
-	prober = tls_fixture_client(&fixture, PEM_ANN, connect_to(tls, ""));
-	CU_ASSERT_EQUAL_FATAL(SSL_do_handshake(prober), 1);
-	while (adopted == 0 && admin_tls_errors(tls) == 0)
-		event_base_loop(base, EVLOOP_ONCE);
-	SSL_free(prober);
-	CU_ASSERT_EQUAL(adopted, 1);
-	adopted = 0;
+	monotonic_ms = (long)(core_clock_read_ns(CLOCK_MONOTONIC) / 1000000);
 	for (uint32_t i = 0; i < STALLED_COUNT; i++)
 		stalled[i] = connect_to(tls, "\x16");
+	await_handshake(stalled[ADMIN_TLS_HANDSHAKES_MAX - 1]);
 	admin_tls_note_prober(tls, FRONT_CLIENT_UNIX);
-	prober = tls_fixture_client(&fixture, PEM_ANN, connect_to(tls, ""));
+	prober = join_line(tls);
+	/* The running handshakes make way, and the prober is answered before the last one has. */
+	monotonic_ms += FRONT_HANDSHAKE_CROWDED_MS_MAX;
+	CU_ASSERT_TRUE(has_event(stalled[ADMIN_TLS_HANDSHAKES_MAX - 1], POLLRDHUP, PATIENCE_MS));
+	CU_ASSERT_TRUE_FATAL(has_event(SSL_get_fd(prober), POLLIN, 0));
 	CU_ASSERT_EQUAL_FATAL(SSL_do_handshake(prober), 1);
-	while (adopted == 0 && admin_tls_errors(tls) < STALLED_COUNT)
+	while (adopted + admin_tls_errors(tls) <= ADMIN_TLS_HANDSHAKES_MAX)
 		event_base_loop(base, EVLOOP_ONCE);
-	CU_ASSERT(adopted == 1 && admin_tls_errors(tls) < STALLED_COUNT * 3 / 4);
+	CU_ASSERT(adopted == 1 && admin_tls_errors(tls) == ADMIN_TLS_HANDSHAKES_MAX);
 	admin_tls_destroy(tls);
 	for (uint32_t i = 0; i < STALLED_COUNT; i++)
 		close(stalled[i]);
