@@ -18,10 +18,13 @@ form() {
 	generate --load 20k --value-size 1000 --repeat-after 20ms --timeout 10s --duration 0 >"$WORK/output" 2>&1
 }
 
-expect_no_wait() {
+# Ends the load, which then reads all its keys. No request has failed, or waited for a failover.
+expect_all_answered() {
 	checked_load_end
-	expect_match "outcome" "$OUTCOME" ' 0 failed'
-	expect_at_most "the longest wait in ms" "$SLOWEST_MS" $((700 * TIME_FACTOR))
+	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
+	if logged a 'node=c .*to=dead' || logged b 'node=c .*to=dead'; then
+		fail "c was silent until the others declared it dead"
+	fi
 }
 
 # The first save after a restart removes FILE.kept, and each SIGHUP reads four files.
@@ -39,13 +42,16 @@ test_the_control_thread_waits_for_no_disk() {
 		cat "/proc/$(node_pid c)/wchan" && echo
 		sleep 0.02
 	done >"$WORK/waits"
-	grep -q poll "$WORK/waits" || skip "the kernel does not tell what a thread waits for"
+	grep -q 'poll\|futex\|sleep' "$WORK/waits" || skip "the kernel does not tell what a thread waits for"
 	expect_at_most "samples in which the control thread waits for another one" "$(grep -c 'futex\|sleep' "$WORK/waits")" 5
-	logged c 'cannot use a file' || fail "the disk does not hang"
+	wait_until 10 logged c 'cannot use a file'
+	# The disk goes on only after the control thread and the workers of c have answered.
+	wait_until 10 has_counted c op_set $(($(counter c op_set) + 100))
+	[ -e "$WORK/c/snapshot.kept" ] || fail "the save has not waited for the disk"
 	rm "$WORK/hangs"
 	wait $!
 	[ ! -e "$WORK/c/snapshot.kept" ] || fail "the save has left the file of kept copies"
-	expect_no_wait
+	expect_all_answered
 }
 
 # The rate stands in for a large node. The time would suffice for the partitions that c owns, but not for its replicas too.
@@ -57,7 +63,8 @@ test_a_stop_that_runs_out_of_time_is_foreseen_and_stalls_nobody() {
 	touch "$WORK/hangs"
 	node_signal c TERM
 	wait_until 60 has_replaced_c
-	expect_no_wait
+	logged a 'node=c .*to=left' && logged b 'node=c .*to=left' || fail "c has not said good-bye before it waited for its disk"
+	expect_all_answered
 	! node_is_gone c || fail "c has not waited for its disk"
 	rm "$WORK/hangs"
 	wait_until 20 logged c 'wrote its copies'
