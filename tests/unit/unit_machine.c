@@ -46,7 +46,7 @@ bool unit_enter_network(void)
 bool unit_enter_network_with_sysfs(void)
 {
 	return unit_enter_network() && unshare(CLONE_NEWNS) == 0 &&
-	       mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
+	       mount("none", "/", "none", MS_REC | MS_PRIVATE, NULL) == 0 &&
 	       mount("sysfs", "/sys", "sysfs", 0, NULL) == 0;
 }
 

@@ -18,6 +18,7 @@
 
 /* A command line under test. */
 struct fixture {
+	char *argv[WORDS_MAX + 1]; /* 'line' points into it. */
 	struct command_line line;
 	struct options options;
 	char *errors;
@@ -29,15 +30,15 @@ struct fixture {
 static void fixture_parse_in(struct fixture *f, const char *const *variables,
 			     const char *const *words)
 {
-	char *argv[WORDS_MAX + 1] = { (char *)(uintptr_t) "godwitd" };
 	FILE *errors;
 	int argc = 1;
 
-	for (; *words && argc < WORDS_MAX; words++)
-		argv[argc++] = (char *)(uintptr_t)*words;
 	memset(f, 0, sizeof(*f));
+	f->argv[0] = (char *)(uintptr_t) "godwitd";
+	for (; *words && argc < WORDS_MAX; words++)
+		f->argv[argc++] = (char *)(uintptr_t)*words;
 	errors = open_memstream(&f->errors, &f->size);
-	f->result = command_line_parse(&f->line, argc, argv, errors);
+	f->result = command_line_parse(&f->line, argc, f->argv, errors);
 	f->line.environment = (char *const *)(uintptr_t)variables;
 	if (f->result == 0)
 		f->result = command_line_options(&f->line, &f->options, errors);
