@@ -47,9 +47,7 @@ static inline enum unit_fate decide(struct unit_cluster *network, uint32_t from,
 				    const uint8_t *frame, size_t size)
 {
 	const uint8_t *datagram = frame + PACKET_AT_UDP_PAYLOAD;
-	/* A frame of ARP has no kind, because it ends where a datagram would begin. */
-	const uint8_t kind =
-		size >= PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE ? datagram[WIRE_AT_KIND] : 0;
+	const uint8_t kind = unit_frame_kind(frame, size);
 
 	(void)network;
 	if (added_flags && kind == WIRE_COPIED) {

@@ -92,8 +92,6 @@ class Verify(Checkout):
         self.assertRegex(said, "add a row for new\n.*add tests/integration/test_new.sh.*\n.*remove 'items'")
 
     def test_the_table_of_this_tree_is_complete(self):
-        if (TOP / ".git").exists() and subprocess.call(["git", "-C", TOP, "rev-parse"], stderr=subprocess.DEVNULL) != 0:
-            self.skipTest("git does not open this checkout, which may belong to another user")
         self.assertEqual(subprocess.call([TOP / "scripts/verify", "--check-table"]), 0)
 
 
