@@ -21,7 +21,7 @@ write_to() {
 
 # send METHOD PATH [BODY [NUMBER]]: sends a request to n1, or to the node of that number.
 send() {
-	keep_reply "$1 /v1/$2${3:+ $3}" in_net a curl -sSf --noproxy '*' -m 20 -X "$1" -H 'Content-Type: application/json' ${3:+-d "$3"} \
+	keep_reply "$1 /v1/$2${3:+ $3}" in_net a curl -sSf -m 20 -X "$1" -H 'Content-Type: application/json' ${3:+-d "$3"} \
 		"http://127.0.0.${4:-1}:7780/v1/$2"
 }
 
@@ -121,7 +121,7 @@ play_cluster() {
 
 # play_login FOLDER: starts a node with TLS and with the users that are stored in the folder of a release.
 play_login() {
-	local https=(in_net a curl -sSf --noproxy '*' -m 20 --cacert "$WORK/secrets/ca.pem" -H "Authorization: Bearer $(cat "$1/admin.secret")")
+	local https=(in_net a curl -sSf -m 20 --cacert "$WORK/secrets/ca.pem" -H "Authorization: Bearer $(cat "$1/admin.secret")")
 	"$GODWITCTL" secure init "$WORK/secrets" 127.0.0.1 >/dev/null
 	install -m 600 "$1/users" "$WORK/users"
 	node_start a --set data.port.kind=socket --set users.file="$WORK/users" --set admin.tls_listen=127.0.0.1:7781 \
@@ -157,5 +157,5 @@ members_of_init() {
 # A time of expiry is rounded to about three hours, because it passes through several clocks.
 stored_contents() {
 	echo "era $(cluster_value a table.era)"
-	ctl a export 2>/dev/null | sed -E 's/[0-9]{7},"ttl_at_export_ms":[0-9]+/0000000/; s/,"ttl_ms":[0-9]+//' | LC_ALL=C sort
+	ctl a export 2>/dev/null | sed -E 's/[0-9]{7},"ttl_at_export_ms":[0-9]+/0000000/; s/,"ttl_ms":[0-9]+//' | sort
 }
