@@ -13,6 +13,7 @@ CHECK_STAGES := check-tests integration-slow negative-controls model check-quick
 # A release needs these too. None of them needs another, so each can run on a machine of its own.
 RELEASE_STAGES := check-clang check-threads check-abi build-bench check-simulation check-slow-cases check-shapes check-arm \
 	monitoring-test clients-test container-test distro-test vm-test scale-test
+STAGES = $(CHECK_STAGES) $(if $(filter check-release,$@),$(RELEASE_STAGES))
 
 check: ## run each case once, and the quick ones under ASan too, except those that have passed (root; FORCE=1: all; STAGES="model check-abi": some)
 check-release: ## run `make check`, and all that only a release needs: the other sanitized tests, other systems and containers (root; several hours)
@@ -21,7 +22,7 @@ check check-release:
 	scripts/install-deps check
 	@! tests/integration/missing-ability | grep . >&2
 	@$(MAKE) --no-print-directory outdate-objects
-	+scripts/run-tests --stages --resume $(BUILD)/green $(or $(STAGES),$(CHECK_STAGES) $(if $(filter check-release,$@),$(RELEASE_STAGES)))
+	+scripts/run-tests --stages --resume $(BUILD)/green $(STAGES)
 
 # No object depends on flags or on the compiler. If these differ from the last check's, the objects and the tests' tools get an old date,
 # so that the stages compile them again. Deleting them would not do that, because all targets are .SECONDARY.

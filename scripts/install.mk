@@ -10,9 +10,7 @@ SYSCONFDIR := $(or $(SYSCONFDIR),$(OWN_ROOT)/etc)
 LDCONFIG = $(if $(DESTDIR),,$(if $(call writable,/etc),-ldconfig))
 SO_MAJOR = $(firstword $(subst ., ,$(VERSION)))
 
-# What `sudo make install` has built in a user's clone goes to that user, whose next make has to replace it.
-RETURN_BUILD = @[ "$$(id -u)" != 0 ] || [ -O $(BUILD)/.. ] || find $(BUILD) -ignore_readdir_race -path $(BUILD)/roots -prune -o \
-	-user 0 -print0 | xargs -0r chown -fh --reference=$(BUILD)/.. || true
+RETURN_BUILD = scripts/return-build $(BUILD)
 
 .PHONY: may-install
 install-client install-client-tls install-service install-manual install-monitoring: may-install
@@ -37,7 +35,7 @@ COMPLETIONS := $(DESTDIR)$(PREFIX)/share/bash-completion/completions
 
 install-service: all ## install the systemd unit, its configuration, man pages and completion
 	scripts/manual $(BUILD)
-	$(RETURN_BUILD)
+	@$(RETURN_BUILD)
 	install -d $(DESTDIR)$(PREFIX)/share/doc/godwit $(COMPLETIONS)
 	$(foreach file,$(SERVICE_FILES),install -D -m 644 scripts/service/$(subst :, $(DESTDIR)$(PREFIX)/lib/,$(file)) &&) true
 	sed -i 's|/etc/godwit|$(SYSCONFDIR)/godwit|; s|@BINDIR@|$(PREFIX)/bin|' \
@@ -67,7 +65,7 @@ install-monitoring: install-manual ## install the Wireshark dissector, the Grafa
 
 # Takes the library's name without "lib", and its header.
 define install_library
-	$(RETURN_BUILD)
+	@$(RETURN_BUILD)
 	install -d $(DESTDIR)$(PREFIX)/include $(DESTDIR)$(LIBDIR)/pkgconfig
 	install -m 644 $(2) $(DESTDIR)$(PREFIX)/include
 	install -m 644 $(BUILD)/install/lib$(1).a $(DESTDIR)$(LIBDIR)

@@ -54,7 +54,7 @@ struct tally *tally_create(void);
 
 void tally_merge(struct tally *into, const struct tally *from);
 
-/* Does for a tally what histogram_take_interval() does. 'late_ticks_max' stays in both. */
+/* Does for a tally what histogram_take_interval() does. It changes neither tally's 'late_ticks_max'. */
 void tally_take_interval(struct tally *from, struct tally *seen);
 
 /* Adds the latencies of all kinds. */

@@ -109,7 +109,7 @@ def run(args: argparse.Namespace) -> int:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="check-instructions", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=pathlib.Path, default=pathlib.Path("build"))
-    parser.add_argument("--cc", default="gcc", help="the compiler of that build (%(default)s)")
+    parser.add_argument("--cc", default=os.environ.get("CC", "gcc"), help="the compiler of that build (%(default)s)")
     parser.add_argument("--other-flags", default="", help="its flags, as far as they are not the default")
     parser.add_argument("--record", action="store_true", help="write the counts instead of judging them")
     try:

@@ -5,6 +5,7 @@ Each case prints a line that begins with 'ok', 'skip' or 'FAIL'. The last line i
 In `make check`, a case that is recorded as passed does not run, and one that fails gets a second try at the end, while nothing else runs.
 """
 import concurrent.futures
+import contextlib
 import os
 import re
 import signal
@@ -52,19 +53,24 @@ class Process:
         self.log = tempfile.TemporaryFile()  # A pipe would stay open as long as any process that the command has left behind.
         self.child = subprocess.Popen(["timeout", "-k", "20", str(seconds), *command], env={**os.environ, **variables},
                                       stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log)
+        self.has_ended = threading.Event()
+        threading.Thread(target=self.wait).start()
+
+    def wait(self) -> None:
+        """Ends the command after an interrupt. A thread of its own does that, because the reader of the output may have failed."""
+        while self.child.returncode is None and not interrupted.is_set():
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                self.child.wait(0.2)
+        self.child.terminate()
+        self.child.wait()
+        self.has_ended.set()
 
     def lines(self) -> Iterator[str]:
         """Yields the lines of the output as they come, until the command has ended."""
-        waiter = threading.Thread(target=self.child.wait)
-        waiter.start()
-        offset, is_running, was_told = 0, True, False
+        offset, is_running = 0, True
         with self.log:
             while is_running:
-                waiter.join(0.2)
-                is_running = waiter.is_alive()
-                if interrupted.is_set() and not was_told:
-                    self.child.terminate()
-                    was_told = True
+                is_running = not self.has_ended.wait(0.2)
                 new = os.pread(self.log.fileno(), max(0, os.fstat(self.log.fileno()).st_size - offset), offset)
                 whole = new[:new.rfind(b"\n") + 1] if is_running else new
                 offset += len(whole)
@@ -145,6 +151,8 @@ class Runner:
                 self.work(iter([job._replace(names=[result.name])]), is_second_try=True)
 
     def summarize(self) -> None:
+        if interrupted.is_set():
+            print("interrupted: some cases have not run")
         if self.passed_before:
             print(f"{self.passed_before} had passed with the same inputs; FORCE=1 repeats them")
         for name in sorted(self.second_tries):
@@ -163,12 +171,14 @@ def run_jobs(jobs: Iterable[Job], at_once: int, may_be_empty: bool = False) -> i
     for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
         if signal.getsignal(number) != signal.SIG_IGN:
             signal.signal(number, lambda *_: interrupted.set())
-    with concurrent.futures.ThreadPoolExecutor(at_once) as pool:
+    pool = concurrent.futures.ThreadPoolExecutor(at_once)
+    try:
         for worker in concurrent.futures.as_completed([pool.submit(runner.work, waiting) for _ in range(at_once)]):
-            if error := worker.exception():
-                interrupted.set()
-                raise error
-    if runner.record and len(runner.failures) <= SECOND_TRIES_MAX:
-        runner.try_again()
+            worker.result()
+        if runner.record and len(runner.failures) <= SECOND_TRIES_MAX:
+            runner.try_again()
+    except BaseException:
+        interrupted.set()
+        raise
     runner.summarize()
     return 130 if interrupted.is_set() else int(bool(runner.failures) or not (runner.passed or runner.skipped or may_be_empty))

@@ -5,11 +5,12 @@ import glob
 import os
 import pathlib
 import re
+import subprocess
 import sys
 import zlib
 from collections.abc import Iterator
 
-from checking.runner import Job, Process, Result, count_cpus, run_jobs, setting
+from checking.runner import Job, Process, Result, count_cpus, interrupted, run_jobs, setting
 from checking.selection import SLOW_CASES, cases_in, slow_marks
 from checking.sources import text_of
 
@@ -35,12 +36,21 @@ def is_selected(name: str, select: str) -> bool:
     return is_in_share if select.startswith("all-") else groups["every-share"] or groups["slow"] and is_in_share
 
 
+@functools.cache
+def own_network() -> list[str]:
+    """Returns the words that run a command in a new network namespace, if that is possible. A user's node may have the default ports."""
+    words = ["unshare", "--net", "bash", "-c", 'ip link set lo up && exec "$@"', "-"]
+    return [] if subprocess.call([*words, "true"], stderr=subprocess.DEVNULL) else words
+
+
 def run_suite(suite: str, names: list[str]) -> Iterator[Result]:
-    """Yields each case's result as soon as it is printed. Cases that the suite never reports have failed."""
+    """Yields each case's result as soon as it is printed. If the suite ends early, one case has failed, and the rest get a new start."""
     # The limit grows with the cases, so that a long suite does not fail on a busy machine.
     seconds = setting("PROGRAM_S_MAX", (600 + 60 * len(names_in(suite))) * setting("TIME_FACTOR", 1))
-    process = Process(["bash", suite], seconds, {"CASES": " ".join(name.partition("/")[2] for name in names)})
-    waiting, lines, has_failed = list(names), process.lines(), False
+    # The suites of containers have a fence instead, which they test.
+    command = [*([] if "containers/" in suite else own_network()), "bash", suite]
+    process = Process(command, seconds, {"CASES": " ".join(name.partition("/")[2] for name in names)})
+    waiting, lines, outcomes = list(names), process.lines(), []
     output: list[str] = []
     for line in lines:
         if not (found := re.search(rf"(ok  |skip|FAIL) {re.escape(waiting[0])}\b(.*)", line)):
@@ -48,17 +58,18 @@ def run_suite(suite: str, names: list[str]) -> Iterator[Result]:
             continue
         if found.start():  # The case's own output has ended within a line.
             output.append(line[:found.start()] + "\n")
-        has_failed |= found[1] == "FAIL"
+        outcomes.append(found[1].strip())
         if len(waiting) == 1:
             # The last case also answers for the suite's end, where a fence or a cluster is removed.
             output += lines
-            if process.code != 0 and not has_failed:
+            if process.code != 0 and "FAIL" not in outcomes:
                 break
-        yield Result(waiting.pop(0), found[1].strip(), found[2], "".join(output))
+        yield Result(waiting.pop(0), outcomes[-1], found[2], "".join(output))
         output = []
-    for name in waiting:
-        yield Result(name, "FAIL", f" (its suite: {process.ending()})", "".join(output))
-        output = []
+    if waiting:
+        yield Result(waiting.pop(0), "FAIL", f" (its suite: {process.ending()})", "".join(output))
+    if waiting and not interrupted.is_set():
+        yield from run_suite(suite, waiting)
 
 
 def job_of(argument: str, select: str, cases: list[str]) -> Job:

@@ -28,8 +28,8 @@ set -u
 TOP=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 BUILD=${BUILD:-build}
 case $BUILD in /*) ;; *) BUILD=$TOP/$BUILD ;; esac
-GODWITD=${GODWITD:-$BUILD/godwitd}
-GODWITCTL=${GODWITCTL:-$BUILD/godwitctl}
+GODWITD=$BUILD/godwitd
+GODWITCTL=$BUILD/godwitctl
 # shellcheck disable=SC2034 # for the tests
 NODE_ADDRESS=10.77.0.2
 # shellcheck disable=SC2034
@@ -129,6 +129,7 @@ fields() {
 # build_target TARGET: made from within a test, one test at a time; `make integration` has made them all before.
 build_target() {
 	flock "$BUILD" make -s -C "$TOP" BUILD="${BUILD#"$TOP"/}" "$1" >"$WORK/output" 2>&1 || fail "make $1"
+	"$TOP/scripts/return-build" "$BUILD"
 }
 
 # run_page PAGE [OPTION...]: runs the commands of a page of docs/, and compares their output; page.py says how. They run in network a and the folder $WORK,
@@ -398,7 +399,8 @@ run_case() {
 		echo "ok   $SUITE/$1 ($(((${EPOCHREALTIME/./} - start) / 1000000)) s, $(((CPU_TICKS - start_ticks + 50) / 100)) s of CPU)"
 	else
 		show_logs
-		echo "FAIL $SUITE/$1"
+		# The runner reports a case that it has ended, because only it knows why.
+		[ $code -eq 130 ] || echo "FAIL $SUITE/$1"
 		FAILED=1
 	fi
 	[ -z "${KEEP_LOGS:-}" ] || keep_logs "$KEEP_LOGS/$SUITE-$1-$$-$CASE_NUMBER"

@@ -65,6 +65,7 @@ test_a_stop_that_runs_out_of_time_is_foreseen_and_stalls_nobody() {
 	wait_until 60 has_replaced_c
 	logged a 'node=c .*to=left' && logged b 'node=c .*to=left' || fail "c has not said good-bye before it waited for its disk"
 	expect_all_answered
+	expect_at_most "the longest wait in ms" "$SLOWEST_MS" $((700 * TIME_FACTOR))
 	! node_is_gone c || fail "c has not waited for its disk"
 	rm "$WORK/hangs"
 	wait_until 20 logged c 'wrote its copies'

@@ -8,7 +8,7 @@
 . "$(dirname "$0")/production_lib.sh"
 
 PRODUCTION_DELAY_US=500
-ROUNDS=${ROUNDS:-6}
+ROUNDS=6
 
 # check_refusals cache|store HOST...
 check_refusals() {

@@ -176,6 +176,13 @@ test_without_root_cases_are_counted_as_skipped() {
 		"$(setpriv --inh-caps=-all --bounding-set=-sys_admin,-net_admin "$TOP/tests/integration/missing-ability")" 'cannot make a network'
 }
 
+test_what_root_builds_for_the_tests_goes_to_the_owner_of_the_clone() {
+	make_clone
+	fake make 'touch build/made; false'
+	expect_equal "exit code" "$(code_of env -i -C "$WORK/clone" PATH="$WORK/fakes:$PATH" scripts/run-tests unit)" 1
+	expect_equal "owner" "$(stat -c %u "$WORK/clone/build/made")" 65534
+}
+
 test_an_ordinary_user_can_run_the_configuration_of_the_service() {
 	net_create a
 	install -m 644 "$TOP/scripts/service/godwitd.yaml" "$WORK/godwitd.yaml"

@@ -36,7 +36,7 @@ enum held_state {
 	MOVE_TARGET_SUCCEEDING, /* it claims after an owner that has taken the partition back, and is gone */
 
 	FORMER_DEPOSED,      /* it stopped serving without a successor */
-	FORMER_RELEASING,    /* it has told a backup to claim */
+	FORMER_RELEASING,    /* it has let go for a backup */
 	FORMER_HANDING_OVER, /* it has told a migration target to claim */
 	FORMER_SUCCEEDING, /* it claims after a migration target that may have served, and is gone */
 

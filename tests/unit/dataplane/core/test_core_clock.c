@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A core's clock agrees with the system's and never goes back. */
+/* A core's clock follows a simulated system clock and counter, and never goes back. */
 #include "dataplane/core/core_clock.h"
 #include "tests/unit/unit.h"
 
@@ -28,11 +28,10 @@ static void it_tells_unix_milliseconds(void)
 
 	core_clock_init(&clock, CLOCK_MONOTONIC, core_clock_epoch(), read_tsc(), TSC_HZ);
 	for (int i = 0; i < 1000; i++) {
-		uint64_t before_ms = core_clock_read_ns(CLOCK_REALTIME) / 1000000;
-		uint64_t now_ms = core_clock_now_ms(&clock, read_tsc());
-		uint64_t after_ms = core_clock_read_ns(CLOCK_REALTIME) / 1000000;
+		uint64_t system_ms = core_clock_read_ns(CLOCK_REALTIME) / 1000000;
 
-		CU_ASSERT_TRUE(now_ms + 2 >= before_ms && now_ms <= after_ms + 2);
+		/* The conversion of the counter may round down. */
+		CU_ASSERT_TRUE(system_ms - core_clock_now_ms(&clock, read_tsc()) <= 1);
 		monotonic_ns += 3000000;
 	}
 }

@@ -81,6 +81,13 @@ class Runner(Checkout):
         self.ran("sed -i s/^run_tests/true/ tests/integration/test_one.sh; make cases", 2)
         self.assertIn("1 passed, 2 failed", self.said)
 
+    def test_a_case_that_ends_its_suite_fails_no_other(self):
+        self.assertEqual(self.ran("make cases", 2, a="kill $BASHPID"), "abc")
+        self.assertIn("failed: test_one/test_a\n2 passed, 1 failed", self.said)
+
+    def test_a_runner_that_cannot_print_ends_its_cases(self):
+        self.ran("timeout -s KILL 100 tests/integration/run >/dev/full; [ $? != 137 ]", b="for _ in {1..200}; do sleep 1; done")
+
     def test_each_case_is_in_one_group_and_one_share(self):
         for groups in "quick slow", "all-1/2 all-2/2", "quick 1/2 2/2":
             self.assertEqual(sorted(self.ran(f"for group in {groups}; do SELECT=$group make cases; done; true")), list("abc"))
@@ -88,7 +95,7 @@ class Runner(Checkout):
 
     def test_a_case_sees_nothing_of_the_terminal(self):
         terminal = ("mkdir -p 'a b'; umask 077; ulimit -Sn 99; export LANG=de_DE.UTF-8 LC_NUMERIC=de_DE.UTF-8 TZ=Asia/Tokyo HOME=$PWD "
-                    'CDPATH=. TMPDIR="$PWD/a b" http_proxy=x GODWIT_ADMIN=x GODWITD_CLUSTER_JOIN=x PYTHONOPTIMIZE=1 NODE=x; ')
+                    'CDPATH=. TMPDIR="$PWD/a b" http_proxy=x GODWIT_ADMIN=x GODWITD_CLUSTER_JOIN=x PYTHONOPTIMIZE=1 NODE=x GODWITD=true; ')
         show = '{ env; umask; ulimit -n; } | sed "s/godwit-test-.*//" | sort >.git/seen'
         for command in "tests/integration/run", "bash tests/integration/test_one.sh", "scripts/run-units tests/unit/test_u.py":
             self.ran(f"{command} && mv .git/seen .git/plain; {terminal} {command} && diff .git/plain .git/seen", a=show, u=show)
