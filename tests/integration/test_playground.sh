@@ -12,7 +12,7 @@ prepare() {
 	BIN="$WORK/it's here"
 	mkdir "$BIN"
 	mkdir -m 1777 "$WORK/tmp"
-	cp "$GODWITD" "$GODWITCTL" "$BUILD/godwit-bench" "$BIN"
+	install "$GODWITD" "$GODWITCTL" "$BUILD/godwit-bench" "$BIN"
 	export TMPDIR=$WORK/tmp
 }
 
@@ -402,8 +402,10 @@ test_what_cannot_start_says_why() {
 	refused 3 'start one with godwitctl playground' add
 	refused 5 'node a has ended with exit code 2.*storage.memory' --set storage.memory=much
 	TMPDIR=$WORK/none refused 5 'set TMPDIR'
-	mv "$BIN/godwitd" "$BIN/other"
 	if ! user sh -c 'command -v godwitd' >/dev/null; then
+		chmod 700 "$BIN/godwitd"
+		refused 5 'cannot run godwitd.*Permission denied'
+		mv "$BIN/godwitd" "$BIN/other"
 		refused 5 'cannot run godwitd.*install the package godwit'
 	fi
 	is_all_gone || fail "left behind: $(ls -A "$WORK/tmp")"

@@ -172,16 +172,18 @@ static void leave_parent(const struct playground_site *site, uint32_t node, pid_
 static _Noreturn void become_node(struct arguments *arguments)
 {
 	char folder[PATH_MAX], program[PATH_MAX + sizeof("/godwitd")];
+	int error = ENOENT;
 
 	if (playground_node_programs(folder)) {
 		snprintf(program, sizeof(program), "%s/godwitd", folder);
 		execv(program, arguments->words);
+		error = errno;
 	}
 	execvp("godwitd", arguments->words);
 	dprintf(STDERR_FILENO,
 		"cannot run godwitd, neither beside this program nor from $PATH: %s; install the "
 		"package godwit, or build it with make\n",
-		strerror(errno));
+		strerror(error == ENOENT ? errno : error));
 	_exit(EXIT_NOT_RUN);
 }
 
