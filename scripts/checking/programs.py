@@ -3,6 +3,7 @@
 import os
 import re
 import sys
+import tempfile
 from collections.abc import Iterator
 
 from checking.runner import Job, Process, Result, count_cpus, run_jobs, setting
@@ -17,8 +18,9 @@ def job_of(program: str) -> Job:
     library = os.path.abspath(f"{os.environ.get('BUILD') or 'build'}/libgodwit.so")
 
     def run(_: list[str]) -> Iterator[Result]:
-        process = Process(command, 300 * setting("TIME_FACTOR", 1), {"GODWIT_LIBRARY": library})
-        output = process.output()
+        with tempfile.TemporaryDirectory() as folder:  # DPDK leaves files there if the program is interrupted.
+            process = Process(command, 300 * setting("TIME_FACTOR", 1), {"GODWIT_LIBRARY": library, "RUNTIME_DIRECTORY": folder})
+            output = process.output()
         sums = re.findall(".+" if is_fuzz_target else "^unit: [1-9].*", output, re.M)
         if process.code == 0 and sums:
             yield Result(name, "ok", f" {sums[-1]}", "".join(re.findall("^skip .*\n", output, re.M)))

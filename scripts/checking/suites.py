@@ -96,6 +96,7 @@ def main() -> int:
     if unknown := set(cases).difference(*(cases_in(text_of(job.sources[0])) for job in jobs)):
         refuse(f"there is no case {min(unknown)}: `grep ^test_ SUITE` lists the cases")
     if not sys.argv[1:]:
+        print("Every address below is in a network namespace of the tests. They reach no other node of this machine.", flush=True)
         # The longest suites start first, so that none runs alone at the end. The cases that are in every share are among the longest.
         jobs.sort(key=lambda job: (any(is_selected(name, "every-share") for name in job.names), len(job.names)), reverse=True)
     return run_jobs(jobs, setting("JOBS", 2 * count_cpus()))

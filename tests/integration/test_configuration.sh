@@ -197,7 +197,7 @@ test_a_memif_socket_without_its_folder_is_named() {
 	refused 1 "cannot create memif socket $WORK/none/m.sock: there is no such directory" \
 		--set data.port.kind=memif --set "data.port.device=$WORK/none/m.sock"
 	chmod 755 "$WORK"
-	cp "$GODWITD" "$WORK/godwitd"
+	install "$GODWITD" "$WORK/godwitd"
 	expect_equal "exit code" "$(code_of in_net a setpriv --reuid=nobody --regid=nogroup --clear-groups \
 		"$WORK/godwitd" "${NODE_DEFAULTS[@]}" --set data.port.kind=memif \
 		--set "data.port.device=$WORK/m.sock")" 1
@@ -208,7 +208,7 @@ test_a_memif_socket_without_its_folder_is_named() {
 test_a_missing_privilege_is_named() {
 	net_create a
 	chmod 755 "$WORK"
-	cp "$GODWITD" "$WORK/godwitd"
+	install "$GODWITD" "$WORK/godwitd"
 	expect_equal "exit code" "$(code_of in_net a setpriv --reuid=nobody --regid=nogroup \
 		--clear-groups "$WORK/godwitd" "${NODE_DEFAULTS[@]}" --set data.port.kind=tap)" 1
 	expect_match "message" "$(cat "$WORK/output")" \

@@ -12,7 +12,7 @@
 # godwitd as nobody, who cannot read a checkout in root's folder.
 as_nobody() {
 	chmod 755 "$WORK"
-	[ -e "$WORK/godwitd" ] || cp "$GODWITD" "$WORK/godwitd"
+	[ -e "$WORK/godwitd" ] || install "$GODWITD" "$WORK/godwitd"
 	cat >"$WORK/as_nobody" <<-EOF
 		#!/bin/sh
 		exec setpriv --reuid=nobody --regid=nogroup --clear-groups "$WORK/godwitd" "\$@"

@@ -96,7 +96,7 @@ class Runner(Checkout):
     def test_a_case_sees_nothing_of_the_terminal(self):
         terminal = ("mkdir -p 'a b'; umask 077; ulimit -Sn 99; export LANG=de_DE.UTF-8 LC_NUMERIC=de_DE.UTF-8 TZ=Asia/Tokyo HOME=$PWD "
                     'CDPATH=. TMPDIR="$PWD/a b" http_proxy=x GODWIT_ADMIN=x GODWITD_CLUSTER_JOIN=x PYTHONOPTIMIZE=1 NODE=x GODWITD=true; ')
-        show = '{ env; umask; ulimit -n; } | sed "s/godwit-test-.*//" | sort >.git/seen'
+        show = '{ env; umask; ulimit -n; } | sed "s/godwit-test-.*//; /^RUNTIME_DIRECTORY/d" | sort >.git/seen'
         for command in "tests/integration/run", "bash tests/integration/test_one.sh", "scripts/run-units tests/unit/test_u.py":
             self.ran(f"{command} && mv .git/seen .git/plain; {terminal} {command} && diff .git/plain .git/seen", a=show, u=show)
 
