@@ -9,7 +9,7 @@ export TIME_FACTOR ?= 4
 endif
 
 # Each case runs once in the optimized build, and the quick ones also under ASan and UBSan.
-CHECK_STAGES := check-tests integration-slow negative-controls model check-quick-units check-quick-cases
+CHECK_STAGES := check-tests check-quick-units negative-controls model check-quick-cases integration-slow
 # A release needs these too. None of them needs another, so each can run on a machine of its own.
 RELEASE_STAGES := check-clang check-threads check-abi build-bench check-simulation check-slow-cases check-shapes check-arm \
 	monitoring-test clients-test container-test distro-test vm-test scale-test
