@@ -32,7 +32,8 @@ const struct member *recovery_find_unheard_server(const struct cluster *cluster,
 						  uint64_t *left_ms);
 
 /* Whether at least one member that may have the partition is gone, and all such members were caches
- * that allow a takeover. If so, '*dead_ms' gets the time since the last of them went.
+ * that allow a takeover. If so, '*dead_ms' gets the time since the last of them went. A replica
+ * counts only at an owner that has restarted, because any other owner still has the items.
  */
 bool recovery_is_left_by_caches(const struct cluster *cluster, uint32_t partition,
 				uint64_t *dead_ms);
