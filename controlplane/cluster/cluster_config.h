@@ -38,6 +38,7 @@ struct cluster_config {
 	struct node_address seeds[OPTION_ENDPOINT_COUNT_MAX];
 	bool is_joining;  /* seeds were given, be they this node's own */
 	bool lacks_seeds; /* a name among them has not resolved */
+	bool has_seed_names; /* cluster.join has names, whose addresses may change */
 	bool may_found;
 	uint32_t expected; /* cluster.expect */
 	bool auto_rebalance;

@@ -427,6 +427,12 @@ struct cluster_snapshot {
 	const struct snapshot_head *head;
 };
 
+/* Returns what this node's earlier process has last saved of its cluster, or NULL. That is the
+ * snapshot if there is one. Otherwise it is the list of members in the file of votes, in the form
+ * of a snapshot without items.
+ */
+const struct cluster_snapshot *cluster_last_state(const struct cluster *cluster);
+
 /* Decodes the snapshot's latest record of member 'id' into '*node'. Returns false if there is none,
  * or if 'snapshot' is NULL.
  */

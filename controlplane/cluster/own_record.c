@@ -17,8 +17,9 @@ int cluster_start_gossip(struct cluster *cluster, struct gossip_guard guard)
 		.partition_count_max = config->partition_count,
 	};
 
+	cluster_read_listed_members(cluster);
 	config->self.generation =
-		cluster_generation_after_snapshot(config->snapshot, &config->self);
+		cluster_generation_after_snapshot(cluster_last_state(cluster), &config->self);
 	if (config->has_snapshots)
 		config->self.health.troubles |= NODE_TROUBLE_RESTORING | NODE_TROUBLE_OFFERS;
 	if (config->has_snapshots && (!config->snapshot || config->snapshot->is_outdated))

@@ -27,6 +27,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "controlplane/membership/gossip_message.h"
 #include "controlplane/table/table_message.h"
 #include "dataplane/wire/wire_codec.h"
 #include "storage/base/thread_start.h"
@@ -40,7 +41,11 @@ enum { AT_MAGIC = 8, AT_NUMBER = 16, AT_CLUSTER = 24, AT_INODE = 32, AT_SIZE = 4
 /* A file of another size has this ending until it is complete. */
 #define RESIZED_ENDING ".new"
 
-static_assert(TABLE_STATE_SIZE(PARTITION_COUNT_MAX) < FILE_SIZE_MAX / 4, "two slots must fit");
+/* A gossip state takes at most so much of a slot, with the head of its field. */
+#define MEMBERS_SIZE_MAX (GOSSIP_STATE_SIZE_MAX + 8u)
+
+static_assert(TABLE_STATE_SIZE(PARTITION_COUNT_MAX) + MEMBERS_SIZE_MAX < FILE_SIZE_MAX / 4,
+	      "two slots must fit");
 
 struct state_file {
 	struct state_file_options options;
@@ -289,7 +294,8 @@ static int resize(struct state_file *file, const struct cluster_state_file *cont
 
 static int open_slots(struct state_file *file, struct cluster_state_file *content)
 {
-	const size_t wanted = roundup(HEAD_SIZE + TABLE_STATE_SIZE(file->options.partition_count),
+	const size_t wanted = roundup(HEAD_SIZE + TABLE_STATE_SIZE(file->options.partition_count) +
+					      (file->options.lists_members ? MEMBERS_SIZE_MAX : 0),
 				      BLOCK_SIZE_MAX);
 	const bool exists = access(file->options.path, F_OK) == 0;
 	const off_t size = open_locked(file, file->options.path);
@@ -328,6 +334,26 @@ static bool discard(const char *path)
 	if (lstat(path, &status) != 0)
 		return errno != ENOENT && errno != ENOTDIR;
 	return S_ISREG(status.st_mode) && !remove_file(path);
+}
+
+/* The first slot of a file of votes is blank until the second save. */
+int state_file_check_path(const char *path)
+{
+	static const uint8_t blank[HEAD_SIZE];
+	uint8_t head[HEAD_SIZE] = { 0 };
+	struct stat status;
+	int fd, result;
+
+	if (lstat(path, &status) != 0)
+		return errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
+	if (!S_ISREG(status.st_mode))
+		return -EEXIST;
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	if (fd < 0)
+		return -errno;
+	result = pread(fd, head, sizeof(head), 0) < 0 ? -errno : 0;
+	close(fd);
+	return has_magic(head) || memcmp(head, blank, sizeof(head)) == 0 ? result : -EEXIST;
 }
 
 int state_file_open(struct state_file **file, const struct state_file_options *options,

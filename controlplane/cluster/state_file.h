@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The file in which a node keeps its votes and its copy of the table, beside its snapshot. */
+/* The file in which a node keeps its votes and its copy of the table: see cluster.votes_file. */
 #ifndef CONTROLPLANE_CLUSTER_STATE_FILE_H
 #define CONTROLPLANE_CLUSTER_STATE_FILE_H
 
@@ -7,7 +7,7 @@
 
 #include "controlplane/cluster/cluster_config.h"
 
-/* The snapshot's path with this ending is the file's. */
+/* The snapshot's path with this ending is the file's by default. */
 #define STATE_FILE_ENDING ".votes"
 
 struct state_file_options {
@@ -17,6 +17,8 @@ struct state_file_options {
 	/* A save is over; 'error' is 0 or -errno. After a failure the file is removed if that is possible, and no save may follow. */
 	void (*saved)(void *context, int error, bool is_removed);
 	void *context;
+	/* The saved states also list the members, so the slots get room for a gossip state. */
+	bool lists_members;
 };
 
 /* The file has two slots of one size. A save overwrites the older one, so a crash leaves the other whole, and most file systems need no free space for it.
@@ -27,6 +29,11 @@ struct state_file_options {
  * Thread safety: none; the event loop owns it. A thread of its own waits for the disk.
  */
 struct state_file;
+
+/* Checks a path that the operator has named, because state_file_open() overwrites or removes what it cannot use. Returns 0 if there is no file
+ * or a file of votes, -EEXIST if there is something else, or another -errno if that cannot be found out.
+ */
+int state_file_check_path(const char *path);
 
 /* Creates the file if necessary, and locks it. '*content' lives as long as '*file'. 0, or -errno; -EWOULDBLOCK: another process has it.
  * If it cannot use a regular file for another reason, it removes that, or else sets 'content->is_left'.

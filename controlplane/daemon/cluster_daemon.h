@@ -16,7 +16,8 @@ struct cluster_daemon_options {
 	struct event_base *base;
 	const struct world *world;
 	struct log *log;
-	const char *snapshot_path; /* the votes are kept beside it; NULL = in memory only */
+	const char *votes_path;    /* cluster.votes_file; NULL = beside the snapshot */
+	const char *snapshot_path; /* NULL = there are no snapshots */
 	/* Called with 'context'; as cluster_host.set_routes(). */
 	bool (*set_routes)(void *context, struct route_table *table);
 	void (*serve_until)(void *context, uint64_t until_ms); /* as cluster_host.serve_until() */

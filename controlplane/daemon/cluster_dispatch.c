@@ -272,6 +272,7 @@ void cluster_exchanged(struct cluster *cluster, const struct node_address *to,
 				 close->peer.features);
 	if (!close && purpose->kind == CLUSTER_EXCHANGE_FIRST_TABLE)
 		first_table_note_answer(cluster, purpose->round);
+	cluster_note_seed_call(cluster, to, close);
 	if (close && close->kind == BUS_CLOSE_REFUSED)
 		heed_refusal(cluster, to, close);
 	if (close && cluster_is_in(cluster, CLUSTER_JOINING))

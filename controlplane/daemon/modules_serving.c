@@ -206,6 +206,9 @@ static int start_cluster(struct daemon *daemon, char *error)
 		.base = control_loop_base(daemon->loop),
 		.world = &daemon->process->world,
 		.log = daemon->log,
+		.votes_path = daemon->options->cluster_votes_file[0]
+				      ? daemon->options->cluster_votes_file
+				      : NULL,
 		.snapshot_path = daemon->snapshots ? daemon->options->storage_snapshot : NULL,
 		.set_routes = set_routes,
 		.serve_until = serve_until,

@@ -3,6 +3,7 @@
 #include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/findings.h"
+#include "controlplane/join/contract.h"
 #include "controlplane/join/old_state.h"
 #include "controlplane/table/contract.h"
 
@@ -15,13 +16,47 @@ static void check_disks(struct findings *f)
 		const struct member *member = cluster_check_living(f, i);
 
 		if (member && member->node.health.troubles & NODE_TROUBLE_VOTES_UNSAVED)
-			cluster_check_found(
-				f, "votes_unsaved",
-				"%s cannot save its votes: repair the disk of its "
-				"storage.snapshot, and start it again if this message stays. Its "
-				"log has the reason",
-				member->node.name);
+			cluster_check_found(f, "votes_unsaved",
+					    "%s cannot save its votes: repair the disk of its "
+					    "cluster.votes_file or storage.snapshot, and start it "
+					    "again if this "
+					    "message stays. Its log has the reason",
+					    member->node.name);
 	}
+}
+
+/* Returns another member that announces a stray seed, or NULL. */
+static const struct member *find_other_with_stray_seed(const struct findings *f)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(f->cluster)); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (member && member->node.health.traits & NODE_TRAIT_STRAY_SEED)
+			return member;
+	}
+	return NULL;
+}
+
+/* Only one member is reported, since the remedy is the same for all. */
+static void check_seeds(struct findings *f)
+{
+	const struct member *other = find_other_with_stray_seed(f);
+	char address[NODE_ADDRESS_TEXT_SIZE];
+	struct node_address seed;
+	const bool is_own = cluster_find_stray_seed(f->cluster, &seed);
+
+	if (!is_own && !other)
+		return;
+	cluster_check_notice(
+		f, "seed_no_member",
+		"cluster.join of %s lists %s, which is no member. After a restart of all nodes, "
+		"the "
+		"cluster would wait for it: set cluster.votes_file or correct that list, and "
+		"restart the nodes in turn",
+		is_own ? cluster_self(f->cluster)->name : other->node.name,
+		!is_own                       ? "a host"
+		: node_address_is_none(&seed) ? "a name without an address"
+					      : node_address_format(&seed, address));
 }
 
 static void check_forks(struct findings *f)
@@ -34,8 +69,8 @@ static void check_forks(struct findings *f)
 			f, "forked",
 			"the node at %s has another history, so one side must give up its data: "
 			"stop the nodes that lack your clients' writes, move their "
-			"storage.snapshot "
-			"and its .votes away, and start them again. This message stays for 15 s",
+			"snapshots and files of votes away, and start them again. This message "
+			"stays for 15 s",
 			node_address_format(forked, address));
 }
 
@@ -86,6 +121,7 @@ void cluster_check_voters(struct findings *f)
 	char names[CLUSTER_VOTERS_TEXT_SIZE];
 
 	check_disks(f);
+	check_seeds(f);
 	check_forks(f);
 	check_lost_leases(f);
 	if (cluster_awaits_first_table(f->cluster))

@@ -15,7 +15,6 @@
 
 static void check_phase(struct findings *f)
 {
-	const struct cluster_snapshot *snapshot = cluster_config_of(f->cluster)->snapshot;
 	enum cluster_phase phase = cluster_phase(f->cluster);
 	bool has_met_cluster = cluster_is_name_refused(f->cluster);
 
@@ -30,11 +29,11 @@ static void check_phase(struct findings *f)
 			f, "no_cluster",
 			"this node is in no cluster: run godwitctl cluster create, or godwitctl "
 			"cluster join ADDRESS:PORT with the address of a member");
-	else if (phase == CLUSTER_JOINING && snapshot && snapshot->cluster_id != 0 && !has_met_cluster)
+	else if (phase == CLUSTER_JOINING && cluster_remembers(f->cluster) && !has_met_cluster)
 		cluster_check_found(
 			f, "joining",
 			"this node has not joined yet: %s. If no member runs, godwitctl "
-			"cluster create continues the cluster of its snapshot",
+			"cluster create continues the cluster of its files",
 			cluster_join_reason(f->cluster)[0] ? cluster_join_reason(f->cluster)
 							   : "it is looking for its cluster");
 	else if (phase == CLUSTER_JOINING)

@@ -191,6 +191,11 @@ static const struct finding_kind {
 	{ "sessions_full", "problem",
 	  "A member refuses new clients, because all its sessions are in use.",
 	  "Let programs keep their handle open, or raise `data.sessions`." },
+	{ "seed_no_member", "notice",
+	  "A member without a file of votes has a host in `cluster.join` that is no member. After "
+	  "a "
+	  "restart of all nodes, the cluster would wait for that host.",
+	  "Set `cluster.votes_file`, or correct the list. Then restart the nodes in turn." },
 	{ "settings_differ", "varies",
 	  "An option differs between members. That is a problem for `storage.mode`, "
 	  "`cluster.probe_ms` and `cluster.auto_rebalance`, and advice for others.",
@@ -233,7 +238,8 @@ static const struct finding_kind {
 	{ "votes_unsaved", "problem",
 	  "A member could not write its votes to the disk. While the disks of most voters hang, "
 	  "moves and failovers wait.",
-	  "Repair the disk of its `storage.snapshot`, and start it again." },
+	  "Repair the disk of its `cluster.votes_file` or `storage.snapshot`, and start it "
+	  "again." },
 	{ "worker_stalled", "problem", "A worker answers no requests.",
 	  "Move other programs off its CPU, or restart the node." },
 };

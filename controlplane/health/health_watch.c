@@ -9,6 +9,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/config/option_value.h"
 #include "controlplane/health/sickness.h"
+#include "controlplane/join/contract.h"
 #include "controlplane/migration/copies/manager.h"
 #include "controlplane/migration/migrator_host.h"
 #include "controlplane/placement/contract.h"
@@ -408,6 +409,7 @@ static void look_at_handover(const struct health_source *source, struct node_hea
 void health_watch_look(struct health_watch *watch, const struct health_source *source)
 {
 	struct node_health health = { .traits = source->traits };
+	struct node_address seed;
 
 	look_at_presences(watch, source->cluster);
 	look_at_peers(watch, source, &health);
@@ -428,6 +430,8 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 		health.troubles |= NODE_TROUBLE_STALLED;
 	if (source->is_snapshot_failing)
 		health.troubles |= NODE_TROUBLE_SNAPSHOT;
+	if (cluster_find_stray_seed(source->cluster, &seed))
+		health.traits |= NODE_TRAIT_STRAY_SEED;
 	restore_notice_collect(source->cluster, &health);
 	recovery_announce_health(source->cluster, &health);
 	dataplane_open_reserves(source->dataplane, restore_notice_holds(source->cluster));

@@ -73,16 +73,26 @@ static void give_up_joining(struct cluster *cluster)
 		cluster_end_process(cluster, CLUSTER_END_CANNOT_JOIN);
 }
 
-/* Continues the cluster that this node's snapshot names. This is how a cluster survives the end of
+bool cluster_remembers(const struct cluster *cluster)
+{
+	return join_of(cluster)->remembered_partitions != 0 &&
+	       cluster_last_state(cluster)->cluster_id != 0;
+}
+
+/* Continues the cluster that this node's files name. This is how a cluster survives the end of
  * all its nodes. The node serves nothing until enough members are back. Returns false if there is
  * no cluster to continue.
  */
 static bool resume_cluster(struct cluster *cluster)
 {
-	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
+	const uint32_t partition_count = join_of(cluster)->remembered_partitions;
 
-	if (!cluster_config_of(cluster)->has_bus || !snapshot || snapshot->cluster_id == 0)
+	if (!cluster_config_of(cluster)->has_bus || !cluster_remembers(cluster))
 		return false;
+	if (partition_count != cluster_config_of(cluster)->partition_count) {
+		cluster_take_partitions(cluster, partition_count);
+		return true;
+	}
 	log_info(cluster_log(cluster), "cluster",
 		 "found no member, and continues the cluster that this node knew before it ended: "
 		 "it serves as soon as enough members are back");
@@ -92,7 +102,7 @@ static bool resume_cluster(struct cluster *cluster)
 	return gossip_is_joined(cluster_gossip(cluster));
 }
 
-/* Creates a new cluster, unless the snapshot has one to continue. */
+/* Creates a new cluster, unless the files have one to continue. */
 static void start_founding(struct cluster *cluster)
 {
 	const struct cluster_config *config = cluster_config_of(cluster);
@@ -397,47 +407,54 @@ void cluster_end_clone(struct cluster *cluster)
 
 /* ---- the start of the process ---- */
 
-/* Returns the other members that the snapshot names, in the form of bus_peer.remembered. Those that
- * had left for good do not count.
+/* Returns the other members that 'state' names, in the form of bus_peer.remembered. Those that had
+ * left for good do not count.
  */
-static uint64_t recall_members(const struct cluster *cluster,
-			       const struct cluster_snapshot *snapshot)
+static uint64_t recall_members(const struct cluster *cluster, const struct gossip_state *state)
 {
-	struct gossip_state state;
 	uint64_t bits = 0;
 	struct node node;
 
-	if (snapshot->cluster_id == 0 ||
-	    gossip_state_decode(&state, snapshot->latest, snapshot->latest_size) != 0)
-		return 0;
-	for (uint32_t i = 0; i < state.record_count; i++) {
-		if (node_record_decode(&node, state.records[i].bytes, state.records[i].size) == 0 &&
+	for (uint32_t i = 0; i < state->record_count; i++) {
+		const struct gossip_slice *record = &state->records[i];
+
+		if (node_record_decode(&node, record->bytes, record->size) == 0 &&
 		    node.id != cluster_self_id(cluster) &&
 		    (node.state != NODE_LEFT || node.is_returning))
 			bits |= bus_peer_bits(node.id);
 	}
-	gossip_state_release(&state);
-	return bits;
-}
-
-static void recall_snapshot(struct cluster *cluster)
-{
-	struct join *join = join_of(cluster);
-	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
-
-	if (!snapshot)
-		return;
-	recovery_expect_snapshot(cluster);
-	join->remembered = recall_members(cluster, snapshot);
 	/* A node that was the only member must also show that it remembers a cluster. Otherwise a
 	 * new node that starts together with it might create another one.
 	 */
-	if (join->remembered == 0 && snapshot->cluster_id != 0 &&
-	    cluster_config_of(cluster)->expected > 0)
-		join->remembered = bus_peer_bits(cluster_self_id(cluster));
-	cluster_step(cluster, &(struct gossip_event){ .kind = GOSSIP_REMEMBER,
-						      .bytes = snapshot->latest,
-						      .size = snapshot->latest_size });
+	if (bits == 0 && cluster_config_of(cluster)->expected > 0)
+		bits = bus_peer_bits(cluster_self_id(cluster));
+	return bits;
+}
+
+/* Notes the cluster that this node's files name. A snapshot has this node's number of partitions,
+ * or the node would not have started. A file of votes may have another one. It keeps no items, so
+ * the node then forgets that cluster, unless it can start anew with that number.
+ */
+static void recall_cluster(struct cluster *cluster)
+{
+	const struct cluster_config *config = cluster_config_of(cluster);
+	const struct cluster_snapshot *last = cluster_last_state(cluster);
+	struct join *join = join_of(cluster);
+	struct gossip_state state;
+	uint32_t count;
+
+	if (!last || last->cluster_id == 0 ||
+	    gossip_state_decode(&state, last->latest, last->latest_size) != 0)
+		return;
+	count = config->snapshot ? config->partition_count : state.partition_count;
+	if (count == config->partition_count || cluster_may_take_partitions(cluster, count)) {
+		join->remembered_partitions = count;
+		join->remembered = recall_members(cluster, &state);
+		cluster_step(cluster, &(struct gossip_event){ .kind = GOSSIP_REMEMBER,
+							      .bytes = last->latest,
+							      .size = last->latest_size });
+	}
+	gossip_state_release(&state);
 }
 
 void cluster_start(struct cluster *cluster)
@@ -445,7 +462,9 @@ void cluster_start(struct cluster *cluster)
 	struct join *join = join_of(cluster);
 	const struct cluster_config *config = cluster_config_of(cluster);
 
-	recall_snapshot(cluster);
+	if (config->snapshot)
+		recovery_expect_snapshot(cluster);
+	recall_cluster(cluster);
 	if (!config->has_bus) {
 		start_founding(cluster);
 		return;
@@ -488,15 +507,13 @@ static int need_waiting(const struct cluster *cluster, char *error)
 }
 
 /* Checks whether the operator may create a cluster at a node that is still joining. That is allowed
- * if its snapshot has a cluster to continue, or if its seeds are in no cluster either.
+ * if its files have a cluster to continue, or if its seeds are in no cluster either.
  */
 static int may_stop_looking(struct cluster *cluster, char *error)
 {
-	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
-	int result =
-		snapshot && snapshot->cluster_id != 0
-			? 0
-			: join_policy_may_create(&join_of(cluster)->policy, cluster_now(cluster));
+	int result = cluster_remembers(cluster) ? 0
+						: join_policy_may_create(&join_of(cluster)->policy,
+									 cluster_now(cluster));
 
 	if (result == -EAGAIN)
 		return refuse(

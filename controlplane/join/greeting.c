@@ -77,9 +77,25 @@ bool cluster_follow_partitions(struct cluster *cluster, const struct bus_close *
 	if (cluster_is_ending(cluster) || close->kind != BUS_CLOSE_REFUSED ||
 	    close->refusal != BUS_REFUSED_PARTITIONS || !follows(&self, &close->peer))
 		return join->partitions_found != 0;
-	join->partitions_found = close->peer.partition_count;
+	cluster_take_partitions(cluster, close->peer.partition_count);
+	return true;
+}
+
+bool cluster_may_take_partitions(const struct cluster *cluster, uint32_t count)
+{
+	struct bus_peer self;
+
+	cluster_introduce(cluster, &self);
+	return follows(&self, &(struct bus_peer){ .partition_count = count });
+}
+
+void cluster_take_partitions(struct cluster *cluster, uint32_t count)
+{
+	struct join *join = join_of(cluster);
+
+	join->partitions_found = count;
 	join->policy.may_found = false;
-	if (self.has_auto_partitions)
+	if (cluster_config_of(cluster)->has_auto_partitions)
 		log_info(cluster_log(cluster), "cluster",
 			 "starts anew with the number of partitions that the cluster has",
 			 "partitions=%u", join->partitions_found);
@@ -90,7 +106,6 @@ bool cluster_follow_partitions(struct cluster *cluster, const struct bus_close *
 			"starts anew with that number: remove the option",
 			"partitions=%u", join->partitions_found);
 	cluster_end_process(cluster, CLUSTER_END_OTHER_PARTITIONS);
-	return true;
 }
 
 uint32_t cluster_partitions_found(const struct cluster *cluster)

@@ -34,6 +34,12 @@ bool cluster_awaits_partitions(const struct cluster *cluster);
  */
 bool cluster_follow_partitions(struct cluster *cluster, const struct bus_close *close);
 
+/* Whether this node can start anew with 'count' partitions, because no option has set its number. */
+bool cluster_may_take_partitions(const struct cluster *cluster, uint32_t count);
+
+/* Ends the process, so that it starts anew with the cluster's 'count' partitions. */
+void cluster_take_partitions(struct cluster *cluster, uint32_t count);
+
 /* Returns the number of partitions with which the node is to start anew, or 0 if it need not. */
 uint32_t cluster_partitions_found(const struct cluster *cluster);
 

@@ -83,13 +83,26 @@ struct old_state {
 	struct node_address member_to_ask; /* A namesake waits for the name of this member. */
 };
 
+/* Tracks whether the seeds are members: see cluster_find_stray_seed(). */
+struct seed_watch {
+	/* This is membership_instances() at the last look. */
+	uint64_t instances;
+	/* Neither the seeds nor the members have changed since this time. */
+	uint64_t since_ms;
+	/* Each seed's last call since then has ended so. */
+	enum { SEED_UNTRIED, SEED_ANSWERED, SEED_SILENT } calls[GOSSIP_SEED_COUNT_MAX];
+};
+
 struct join {
 	struct join_policy policy;
 	bool is_join_asked; /* The operator has asked for the join, and not the configuration. */
-	/* These are the other members that the snapshot names, in the form of bus_peer.remembered.
+	/* The cluster that this node's files name has so many partitions. It is 0 if the node has
+	 * no cluster to continue.
 	 */
+	uint32_t remembered_partitions;
+	/* These are the other members that its files name, in the form of bus_peer.remembered. */
 	uint64_t remembered;
-	bool is_resumed; /* This node continues the cluster of its snapshot, and has not served yet. */
+	bool is_resumed; /* This node continues the cluster of its files, and has not served yet. */
 	bool has_yielded; /* See CLUSTER_END_YIELDS. */
 
 	uint32_t seed_count;
@@ -100,6 +113,7 @@ struct join {
 	bool has_seed_answered;
 	uint32_t seed_next; /* This seed is called next, at 'seed_at_ms'. */
 	uint64_t seed_at_ms;
+	struct seed_watch seed_watch;
 	uint32_t partitions_found; /* See greeting.h. */
 
 	char stranger[CLUSTER_STRANGER_SIZE]; /* See cluster_stranger(). */

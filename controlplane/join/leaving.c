@@ -27,7 +27,7 @@
  * begin only after RESP_REDIRECT_AFTER_MS, and redis-py reads the map again only after ten of them.
  */
 #define FOLLOW_REDIRECTIONS_MS 5000u
-/* A node that has left ends when gossip has spread that news, or after this time. */
+/* A node that has left ends when gossip has spread that news and its file of votes has it, or after this time. */
 #define GOODBYE_MS 3000u
 /* A stopping node that cannot hand anything more over waits at most this long to give up its vote.
  */
@@ -268,7 +268,8 @@ static void try_to_leave(struct cluster *cluster)
 
 static void wait_for_goodbye(struct cluster *cluster)
 {
-	if (gossip_pending(cluster_gossip(cluster)) == 0 ||
+	if ((gossip_pending(cluster_gossip(cluster)) == 0 &&
+	     !cluster_has_unsaved_members(cluster)) ||
 	    cluster_now(cluster) >= join_of(cluster)->leaving.goodbye_until_ms)
 		cluster_end_process(cluster, CLUSTER_END_LEFT);
 }

@@ -28,7 +28,7 @@ static bool may_know_more(const struct cluster *cluster, const struct node_insta
 	struct node then;
 
 	return join_of(cluster)->remembered != 0 &&
-	       !(cluster_recall_record(cluster_config_of(cluster)->snapshot, instance->id, &then) &&
+	       !(cluster_recall_record(cluster_last_state(cluster), instance->id, &then) &&
 		 then.generation == instance->generation);
 }
 

@@ -303,7 +303,7 @@ static bool has_old_files(const struct cluster *cluster, const struct table_copy
 	    raft_term_compare(own->base.era, other->base.era) != 0)
 		return false;
 	if (!table_history_is_lone_fork(own, other) ||
-	    !cluster_recall_record(cluster_config_of(cluster)->snapshot, own->holder.id, &saver))
+	    !cluster_recall_record(cluster_last_state(cluster), own->holder.id, &saver))
 		return false;
 	return other->holder.generation < own->holder.generation ||
 	       cluster_table_find(other->table, own->holder.id)->instance.generation >

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "controlplane/bus/bus_close.h"
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
@@ -15,9 +16,18 @@
 /* A member that misses others calls one seed at this interval. */
 #define SEED_CALL_MS 1000u
 /* A member pauses for this long after it has called all seeds. One that continues the cluster of
- * its snapshot, and cannot serve yet, does not pause.
+ * its files, and cannot serve yet, does not pause.
  */
 #define SEED_ROUND_MS 8000u
+/* DNS caches may give a name's former address, or none, for this long after a member has moved. */
+#define NAME_LAG_MS 60000u
+
+static void reset_watch(struct cluster *cluster)
+{
+	join_of(cluster)->seed_watch =
+		(struct seed_watch){ .instances = membership_instances(cluster_members(cluster)),
+				     .since_ms = cluster_now(cluster) };
+}
 
 void cluster_offer_seeds(struct cluster *cluster, const struct node_address *seeds,
 			 uint32_t seed_count, bool are_all)
@@ -27,6 +37,7 @@ void cluster_offer_seeds(struct cluster *cluster, const struct node_address *see
 
 	assert(seed_count <= GOSSIP_SEED_COUNT_MAX);
 	join->lacks_seeds = !are_all;
+	reset_watch(cluster);
 	/* The look-up has found nothing, but the earlier seeds may still be right. */
 	if (seed_count == 0 && (!are_all || cluster_config_of(cluster)->expected == 0))
 		return;
@@ -42,6 +53,91 @@ void cluster_offer_seeds(struct cluster *cluster, const struct node_address *see
 	if (cluster_is_in(cluster, CLUSTER_JOINING))
 		cluster_ask_seeds(cluster);
 }
+
+/* Returns the member at 'address', or NULL. One that has gone for good counts only if no other has taken its address. */
+static const struct member *find_member_at(const struct cluster *cluster,
+					   const struct node_address *address)
+{
+	const struct membership *members = cluster_members(cluster);
+	const struct member *found = NULL;
+
+	for (uint32_t i = 0; i < membership_index_end(members); i++) {
+		const struct member *member = membership_at(members, i);
+
+		if (member && node_address_equals(&member->node.control, address) &&
+		    (!found || member_may_serve_again(member)))
+			found = member;
+	}
+	return found;
+}
+
+/* ---- seeds that are no members ---- */
+
+static bool needs_every_seed(const struct cluster *cluster)
+{
+	return cluster_config_of(cluster)->expected > 0 && cluster_is_in(cluster, CLUSTER_MEMBER) &&
+	       !cluster_saves_votes(cluster) && !cluster_config_of(cluster)->has_snapshots &&
+	       !join_of(cluster)->has_operator_seeds;
+}
+
+/* Whether nothing shows that the seed at 'index' is a member. A member may have further addresses
+ * than the one in its record, so an answer counts too. Seeds that cluster.join lacks do not matter.
+ */
+static bool is_in_doubt(const struct cluster *cluster, uint32_t index)
+{
+	const struct join *join = join_of(cluster);
+	const struct member *member = find_member_at(cluster, &join->seeds[index]);
+
+	if (index + join->learned_count >= join->seed_count)
+		return false;
+	return member ? !member_may_serve_again(member)
+		      : join->seed_watch.calls[index] != SEED_ANSWERED;
+}
+
+static bool may_have_stray_seed(const struct cluster *cluster)
+{
+	if (!needs_every_seed(cluster))
+		return false;
+	for (uint32_t i = 0; i < join_of(cluster)->seed_count; i++) {
+		if (is_in_doubt(cluster, i))
+			return true;
+	}
+	return join_of(cluster)->lacks_seeds;
+}
+
+void cluster_note_seed_call(struct cluster *cluster, const struct node_address *to,
+			    const struct bus_close *close)
+{
+	struct join *join = join_of(cluster);
+	const bool is_member =
+		!close || (close->kind == BUS_CLOSE_REFUSED && close->refusal == BUS_REFUSED_SELF);
+
+	for (uint32_t i = 0; i < join->seed_count; i++) {
+		if (node_address_equals(&join->seeds[i], to))
+			join->seed_watch.calls[i] = is_member ? SEED_ANSWERED : SEED_SILENT;
+	}
+}
+
+bool cluster_find_stray_seed(const struct cluster *cluster, struct node_address *seed)
+{
+	const struct join *join = join_of(cluster);
+	const bool are_current = !cluster_config_of(cluster)->has_seed_names ||
+				 cluster_now(cluster) >= join->seed_watch.since_ms + NAME_LAG_MS;
+
+	if (!needs_every_seed(cluster))
+		return false;
+	for (uint32_t i = 0; i < join->seed_count; i++) {
+		*seed = join->seeds[i];
+		if (is_in_doubt(cluster, i) &&
+		    (find_member_at(cluster, seed) ||
+		     (are_current && join->seed_watch.calls[i] == SEED_SILENT)))
+			return true;
+	}
+	*seed = (struct node_address){ 0 };
+	return join->lacks_seeds && are_current;
+}
+
+/* ---- calling the seeds ---- */
 
 static bool is_missed(const struct member *member)
 {
@@ -59,24 +155,11 @@ bool cluster_needs_seeds(const struct cluster *cluster)
 		if (is_missed(membership_at(members, i)))
 			return true;
 	}
-	return false;
-}
-
-static bool is_known_address(const struct cluster *cluster, const struct node_address *address)
-{
-	const struct membership *members = cluster_members(cluster);
-
-	for (uint32_t i = 0; i < membership_index_end(members); i++) {
-		const struct member *member = membership_at(members, i);
-
-		if (member && node_address_equals(&member->node.control, address))
-			return true;
-	}
-	return false;
+	return may_have_stray_seed(cluster);
 }
 
 /* A seed at a known member's address is skipped, because gossip calls it anyway. A node that
- * continues its cluster calls every seed, because the addresses in its snapshot may be outdated.
+ * continues its cluster calls every seed, because the addresses in its files may be outdated.
  */
 void cluster_tick_seeds(struct cluster *cluster)
 {
@@ -84,6 +167,9 @@ void cluster_tick_seeds(struct cluster *cluster)
 	const struct node_address *seed;
 
 	join->is_resumed &= !cluster_has_had_lease(cluster);
+	if (needs_every_seed(cluster) &&
+	    join->seed_watch.instances != membership_instances(cluster_members(cluster)))
+		reset_watch(cluster);
 	if (join->seed_count == 0 || cluster_now(cluster) < join->seed_at_ms ||
 	    !cluster_needs_seeds(cluster))
 		return;
@@ -92,7 +178,7 @@ void cluster_tick_seeds(struct cluster *cluster)
 		cluster_now(cluster) + (join->is_resumed || join->seed_next % join->seed_count != 0
 						? SEED_CALL_MS
 						: SEED_ROUND_MS);
-	if (join->is_resumed || !is_known_address(cluster, seed))
+	if (join->is_resumed || !find_member_at(cluster, seed))
 		cluster_exchange(
 			cluster, seed, GOSSIP_SCOPE_ALL,
 			(struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });

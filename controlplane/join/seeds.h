@@ -5,7 +5,11 @@
 
 #include "controlplane/cluster/contract.h"
 
-/* Whether the node is in no cluster, is alone, or misses a member. Others may then run at addresses that only its seeds give. */
+struct bus_close;
+
+/* Whether the node is in no cluster, is alone, or misses a member. Others may then run at addresses that only its seeds give.
+ * It is also true while a seed may be stray, so that the seed is called and its name is resolved again.
+ */
 bool cluster_needs_seeds(const struct cluster *cluster);
 
 /* Replaces this node's seeds by at most GOSSIP_SEED_COUNT_MAX new ones. A node that is in no
@@ -23,5 +27,17 @@ void cluster_ask_neighbours(struct cluster *cluster, const struct node_address *
 
 /* A member calls its seeds while cluster_needs_seeds(), because other members may have new addresses. */
 void cluster_tick_seeds(struct cluster *cluster);
+
+/* An exchange of states with 'to' has ended. 'close' is NULL if it has succeeded. */
+void cluster_note_seed_call(struct cluster *cluster, const struct node_address *to,
+			    const struct bus_close *close);
+
+/* Whether cluster.join has a stray seed, which is one that is no member. '*seed' gets its address,
+ * or none if it is a name that does not resolve.
+ *
+ * Only a member with cluster.expect and without a file of votes has stray seeds. After a restart of
+ * all nodes it knows no cluster, and creates one only when every seed has answered.
+ */
+bool cluster_find_stray_seed(const struct cluster *cluster, struct node_address *seed);
 
 #endif

@@ -738,3 +738,35 @@ struct cluster_table *table_state_decode(struct raft_saved *saved, const uint8_t
 	godwit__table_state__free_unpacked(message, NULL);
 	return table;
 }
+
+/* Two encoded messages in a row decode as one that has the fields of both. */
+uint8_t *table_state_append_gossip(uint8_t *bytes, size_t *size, const uint8_t *gossip,
+				   size_t gossip_size)
+{
+	Godwit__TableState message;
+
+	godwit__table_state__init(&message);
+	message.gossip_state = (ProtobufCBinaryData){ gossip_size, (uint8_t *)(uintptr_t)gossip };
+	bytes = realloc(bytes, *size + godwit__table_state__get_packed_size(&message));
+	if (bytes)
+		*size += godwit__table_state__pack(&message, bytes + *size);
+	return bytes;
+}
+
+uint8_t *table_state_copy_gossip(const uint8_t *bytes, size_t size, size_t *gossip_size)
+{
+	struct proto_budget budget;
+	Godwit__TableState *message;
+	uint8_t *gossip;
+
+	proto_budget_init(&budget, STATE_BUDGET);
+	message = godwit__table_state__unpack(&budget.allocator, size, bytes);
+	if (!message)
+		return NULL;
+	*gossip_size = message->gossip_state.len;
+	gossip = *gossip_size > 0 ? malloc(*gossip_size) : NULL;
+	if (gossip)
+		memcpy(gossip, message->gossip_state.data, *gossip_size);
+	godwit__table_state__free_unpacked(message, NULL);
+	return gossip;
+}

@@ -58,4 +58,10 @@ uint8_t *table_state_encode(const struct raft_saved *saved, const struct cluster
 struct cluster_table *table_state_decode(struct raft_saved *saved, const uint8_t *bytes,
 					 size_t size);
 
+/* Appends a gossip state to the '*size' bytes from table_state_encode(), and returns them as realloc() does. */
+uint8_t *table_state_append_gossip(uint8_t *bytes, size_t *size, const uint8_t *gossip,
+				   size_t gossip_size);
+/* Returns that gossip state, which the caller frees. NULL: there is none, or no memory. */
+uint8_t *table_state_copy_gossip(const uint8_t *bytes, size_t size, size_t *gossip_size);
+
 #endif

@@ -221,7 +221,7 @@ test_scripts_can_still_add_their_options_to_the_file_of_init() {
 	sed -i 's/^data:/&\n  workers: 2/; s/address: auto/address: lo/; /cluster_tls_listen/d' "$WORK/new/godwitd.yaml"
 	printf '  listen: 11211\ntcp:\n  order: connection\n' >>"$WORK/new/godwitd.yaml"
 	expect_match "a pasted prefix" "$("$GODWITCTL" user add "$WORK/new/users" web write $'a:\xc2\xa0b:' 2>&1)" 'no-break space'
-	sed -i "s,/etc/godwit,$WORK/new,; s/memory: 1G/memory: 128M/" "$WORK/new/godwitd.yaml"
+	sed -i "s,/etc/godwit,$WORK/new,; s,/var/lib/godwit,$WORK,; s/memory: 1G/memory: 128M/" "$WORK/new/godwitd.yaml"
 	NODE_DEFAULTS=()
 	node_start a --config "$WORK/new/godwitd.yaml" --set node.name=a
 	expect_match "options" "$(options_of "$WORK/new")" 'workers: 2.*memory: 128M.*:11211.*order: connection'

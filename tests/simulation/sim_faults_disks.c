@@ -27,6 +27,10 @@ void sim_draw_disks(struct sim *sim)
 
 		sim->servers[i].disk = sim_disk_create(prng_next(prng), interval_ms, ticks_max);
 	}
+	for (uint32_t i = 0; sim->options.keeps_votes && i < sim->node_count; i++) {
+		if (!sim->servers[i].disk)
+			sim->servers[i].votes_disk = sim_disk_create(prng_next(prng), 0, 0);
+	}
 }
 
 static bool is_saved(const struct server *server)

@@ -68,7 +68,8 @@ static bool order_cluster(struct sim *sim)
 
 	if (!node || cluster_phase(node->cluster) == CLUSTER_WAITING)
 		return false;
-	if (cluster_phase(node->cluster) == CLUSTER_JOINING && sim_snapshots_kept(node->snapshots))
+	if (cluster_phase(node->cluster) == CLUSTER_JOINING &&
+	    (sim_snapshots_kept(node->snapshots) || cluster_remembers(node->cluster)))
 		return false; /* it would continue the cluster of its file */
 	if (cluster_phase(node->cluster) == CLUSTER_JOINING &&
 	    join_of(node->cluster)->policy.has_met_outsider)

@@ -147,6 +147,8 @@ struct server {
 	struct node_watch *watch; /* whether workers stand still */
 	uint64_t watched_us;
 	struct sim_disk *disk; /* NULL: the nodes have none */
+	/* A node without that disk has this one for cluster.votes_file, or NULL. */
+	struct sim_disk *votes_disk;
 	uint32_t served[SIM_PARTITION_MAX]; /* the epoch in which this life has last served each */
 	uint64_t noted_ms;                  /* of the last loss that the node itself has noted */
 	uint64_t taken;                     /* partitions (bits) that it is taking without a life's data */

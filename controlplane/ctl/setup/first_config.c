@@ -88,7 +88,7 @@ static void write_node(const struct first_config *config, FILE *out)
 		"  memory: %s\n",
 		options_value_text(&config->options, "storage.memory", text));
 	if (config->is_cache)
-		fputs("  # A full node evicts unused items, also locks. Nothing is saved to disk.\n"
+		fputs("  # A full node evicts unused items, also locks. No item is saved to disk.\n"
 		      "  mode: cache\n",
 		      out);
 	else
@@ -117,6 +117,11 @@ static void write_cluster(const struct first_config *config, FILE *out)
 		"memory.\n"
 		"  handover_ms: %u\n",
 		config->host_count, handover_ms(&config->options));
+	if (config->is_cache)
+		fputs("  # The node remembers its cluster here, so that any majority can restart "
+		      "it.\n"
+		      "  votes_file: /var/lib/godwit/votes\n",
+		      out);
 }
 
 /* The guests and their networks stand in one file, so that no node gets only the former. */
@@ -334,7 +339,12 @@ void first_config_print_host_steps(const struct first_config *config, const char
 	      out);
 	print_copy(host, out);
 	print_installation("that host", out);
-	fputs("Add the new host to cluster.join of the other nodes, so that they find it after a\n"
-	      "restart. If it replaces a host, remove that one there. They need no restart now.\n",
-	      out);
+	if (config->options.cluster_votes_file[0] || config->options.storage_snapshot[0])
+		fputs("The other nodes need no change, because their files remember the members.\n",
+		      out);
+	else
+		fputs("Add the new host to cluster.join of the other nodes, so that they find it "
+		      "after a\nrestart. If it replaces a host, remove that one there. They need "
+		      "no restart now.\n",
+		      out);
 }

@@ -17,6 +17,7 @@
 
 #include "controlplane/admin/http/admin_http.h"
 #include "controlplane/cluster/contract.h"
+#include "controlplane/cluster/state_file.h"
 #include "controlplane/config/memcached_users.h"
 #include "controlplane/config/options_tls.h"
 #include "controlplane/config/users_file.h"
@@ -231,6 +232,23 @@ static uint32_t check_snapshot(const struct check *check)
 	return judge_file(check, result, "storage.snapshot", error);
 }
 
+/* A node starts without its file of votes too, so a fault here is only a doubt. */
+static void look_at_votes_file(const struct check *check)
+{
+	const char *path = check->options->cluster_votes_file;
+	char error[ERROR_SIZE] = "";
+
+	if (path[0] == '\0')
+		return;
+	if (snapshot_file_check(path, error) == 0 && state_file_check_path(path) == -EEXIST)
+		snprintf(error, sizeof(error), "%.160s is no file of votes: choose another path",
+			 path);
+	if (error[0] == '\0')
+		return;
+	options_mistake(check->options, check->errors, "cluster.votes_file", "%s", error);
+	*check->has_doubts = true;
+}
+
 static uint32_t check_files(const struct check *check)
 {
 	const char *token_file = check->options->admin_token_file;
@@ -241,6 +259,7 @@ static uint32_t check_files(const struct check *check)
 	bool is_open_to_all = false;
 	uint32_t mistakes = check_snapshot(check);
 
+	look_at_votes_file(check);
 	if (token_file[0] && can_be_read_twice(token_file))
 		mistakes += judge_file(check,
 				       admin_token_read(&token, token_file, SECRET_FILE_START_MS,

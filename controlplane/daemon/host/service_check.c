@@ -222,6 +222,7 @@ static void check_files(struct check *check)
 	check_path(check, "users.file", options->users_file, R_OK);
 	check_path(check, "storage.snapshot", options->storage_snapshot, R_OK);
 	check_created(check, "storage.snapshot", options->storage_snapshot);
+	check_created(check, "cluster.votes_file", options->cluster_votes_file);
 }
 
 static void check_number(struct check *check, const char *key, uint32_t port)

@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "controlplane/membership/gossip_message.h"
 #include "controlplane/table/table_message.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_machine.h"
@@ -29,6 +30,7 @@ struct stage {
 	struct event_base *base;
 	struct state_file *file;
 	struct cluster_state_file content;
+	bool lists_members;
 	int result; /* of the last attempt to save */
 };
 
@@ -43,8 +45,9 @@ static void on_saved(void *context, int error, bool is_removed)
 
 static int open_file(struct stage *stage, struct state_file **file, uint32_t partition_count)
 {
-	const struct state_file_options options = { stage->path, partition_count, stage->base,
-						    on_saved, stage };
+	const struct state_file_options options = { stage->path, partition_count,
+						    stage->base, on_saved,
+						    stage,       stage->lists_members };
 
 	return state_file_open(file, &options, &stage->content);
 }
@@ -392,6 +395,42 @@ static void a_failed_save_removes_the_file(void)
 	stage_end(&stage);
 }
 
+static void a_file_that_lists_members_has_room_for_the_largest_list(void)
+{
+	static char text[TABLE_STATE_SIZE(PARTITIONS) + GOSSIP_STATE_SIZE_MAX + 1];
+	struct stage stage;
+
+	memset(text, 'v', sizeof(text) - 1);
+	stage_begin(&stage);
+	stage.lists_members = true;
+	reopen(&stage, PARTITIONS);
+	CU_ASSERT_EQUAL(save(&stage, text), 0);
+	reopen(&stage, PARTITIONS);
+	CU_ASSERT_TRUE(has(&stage, text));
+	stage_end(&stage);
+}
+
+static void a_named_path_must_have_votes_or_nothing(void)
+{
+	struct stage stage;
+	int fd;
+
+	stage_begin(&stage);
+	for (uint32_t saves = 0; saves < 3; saves++) {
+		CU_ASSERT_EQUAL(state_file_check_path(stage.path), 0);
+		CU_ASSERT_EQUAL(save(&stage, "votes"), 0);
+	}
+	CU_ASSERT_EQUAL(state_file_check_path(stage.folder), -EEXIST);
+	CU_ASSERT_EQUAL(unlink(stage.path), 0);
+	CU_ASSERT_EQUAL(state_file_check_path(stage.path), 0);
+	fd = open(stage.path, O_WRONLY | O_CREAT, 0600);
+	CU_ASSERT_EQUAL(state_file_check_path(stage.path), 0);
+	CU_ASSERT_EQUAL(write(fd, "key", 3), 3);
+	CU_ASSERT_EQUAL(state_file_check_path(stage.path), -EEXIST);
+	close(fd);
+	stage_end(&stage);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -406,6 +445,8 @@ int main(void)
 		UNIT_TEST(a_file_that_was_cut_or_extended_is_discarded_with_a_reason),
 		UNIT_TEST(a_second_opener_is_refused_and_changes_nothing),
 		UNIT_TEST(a_failed_save_removes_the_file),
+		UNIT_TEST(a_file_that_lists_members_has_room_for_the_largest_list),
+		UNIT_TEST(a_named_path_must_have_votes_or_nothing),
 		{ NULL, NULL },
 	};
 

@@ -321,6 +321,15 @@ static void members_may_be_given_by_name(void)
 	free(errors);
 }
 
+static void the_file_of_votes_takes_no_name_of_the_snapshot(void)
+{
+	static const char mistake[] =
+		"f:2: cluster.votes_file: expected a name that storage.snapshot does not use\n";
+
+	refused("storage: {snapshot: /d/s}\ncluster: {votes_file: /d/s}\n", mistake);
+	refused("storage: {snapshot: /d/s}\ncluster: {votes_file: /d/s.kept}\n", mistake);
+}
+
 static void a_cluster_needs_an_address_and_a_key(void)
 {
 	refused("cluster: {join: 10.0.0.1:7800}\n",
@@ -628,6 +637,7 @@ int main(void)
 		UNIT_TEST(files_of_other_systems_are_read),
 		UNIT_TEST(a_cluster_is_configured),
 		UNIT_TEST(members_may_be_given_by_name),
+		UNIT_TEST(the_file_of_votes_takes_no_name_of_the_snapshot),
 		UNIT_TEST(a_cluster_needs_an_address_and_a_key),
 		UNIT_TEST(unknown_keys_are_refused),
 		UNIT_TEST(values_of_the_wrong_type_or_range_are_refused),
