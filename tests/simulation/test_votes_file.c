@@ -77,7 +77,7 @@ static void expect_service_without(struct sim *sim, uint32_t absent)
 	RUN_UNTIL(sim, TAKEOVER_MS, count_served(sim, absent) == PARTITIONS);
 	run_ms(sim, 3000);
 	CU_ASSERT_FALSE(has_finding(cluster, "unserved"));
-	CU_ASSERT_EQUAL(cluster_raft(cluster)->saved.base.era.number, 1);
+	CU_ASSERT(cluster_uses_table(cluster) && cluster_raft(cluster)->saved.base.era.number == 1);
 }
 
 /* ---- hosts that stay away ---- */
