@@ -130,6 +130,10 @@ test_the_admin_address_is_enough() {
 	play_distant_node s/127.0.0.2/127.0.0.1/g
 	expect_equal "a flush through a tunnel" "$(code_of ctl a -a 127.0.0.1:7790 flush)" 2
 	expect_equal "a write through a tunnel" "$(code_of ctl a -a 127.0.0.1:7790 set k wrong)" 2
+
+	node_signal a/1 STOP
+	expect_equal "with a hanging default node" "$(code_of ctl a -a 127.0.0.1:7791 --timeout 500ms get k)" 3
+	expect_match "the error of the dead admin address" "$(cat "$WORK/output")" '127.0.0.1:7791'
 }
 
 missing_keys() {
