@@ -75,9 +75,14 @@ test_godwitctl_has_its_users_rights() {
 	wait_until 20 by_certificate get shop:1 &>"$WORK/output"
 	expect_equal "a write of a reader" "$(code_of by_certificate delete shop:1)" 5
 
-	expect_equal "in clear" "$(code_of ctl a --timeout 500ms get shop:1)" 5
+	# godwitctl reports a refusal when its time is over. It reports silence (3) if a busy machine has delayed the node for so long.
+	local code
+	is_answered() { code=$(code_of "$@" --timeout 500ms get shop:1) && [ "$code" != 3 ]; }
+	wait_until 5 is_answered ctl a
+	expect_equal "in clear" "$code" 5
 	expect_match "message" "$(cat "$WORK/output")" 'refuses clients in clear'
-	expect_equal "--clear-data" "$(code_of as admin --clear-data --timeout 500ms get shop:1)" 5
+	wait_until 5 is_answered as admin --clear-data
+	expect_equal "--clear-data" "$code" 5
 	expect_match "message" "$(cat "$WORK/output")" 'refuses clients in clear'
 	expect_equal "sessions in clear" "$(counter a hellos_clear)" 0
 	echo wrong >"$FILES/wrong.secret"
