@@ -32,6 +32,10 @@ class Resume(Checkout):
         self.assertEqual(self.made("echo 'echo 3 skipped' >.git/step; make check; make check"), ["model", "model"])
         self.assertRegex(self.said, r"all +ok .* 3\n")
 
+    def test_a_missing_temporary_folder_fails_no_stage(self):
+        self.assertEqual(self.made("echo 'echo 3 skipped' >.git/step; TMPDIR=/no/folder make check"), ["model"])
+        self.assertRegex(self.said, r"all +ok .* 3\n")
+
     def test_other_flags_compile_the_objects_again(self):
         (self.top / "Makefile").write_text(f"BUILD = build\ninclude {TOP}/scripts/checks.mk\n.SECONDARY:\n"
                                            "build/code.o: code.c; @echo made it; touch $@\n")
