@@ -15,7 +15,8 @@ enum copy_note_kind {
 		5, /* backup: has it; answered with DISMISS or RELEASE if it is not sent any more; with an epoch, by SERVING too */
 	COPY_NOTE_RESUME =
 		6, /* new owner: go on with what you have, as this copy; epoch, version */
-	COPY_NOTE_RELEASE = 7, /* former owner: serves no more, claim the partition */
+	/* former owner: serves no more, take the partition; 'obstacle' is an enum copy_release */
+	COPY_NOTE_RELEASE = 7,
 	COPY_NOTE_WANT = 8, /* target of a move, whose number is 'copy': hand the partition over */
 	COPY_NOTE_CANCEL = 9,   /* target of a move: no longer; obstacle */
 	COPY_NOTE_SERVING = 10, /* new owner: epoch */
@@ -52,6 +53,12 @@ enum copy_link {
 	COPY_LINK_DOUBTED = 0,
 	COPY_LINK_NO_DATA = 1, /* The data network has carried nothing for seconds. */
 	COPY_LINK_DEAD = 2,    /* The bus is silent, too. */
+};
+
+/* Why an owner has let go. The numbers are on the wire. Release 0.6.0 takes each for a hand-over. */
+enum copy_release {
+	COPY_RELEASE_HAND_OVER = 0,
+	COPY_RELEASE_SICK = 1, /* The former owner asks to be left out, as in a failover. */
 };
 
 enum copy_reason {

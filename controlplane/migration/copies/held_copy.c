@@ -7,12 +7,12 @@
 static const struct state_machine_kind held_kind = {
 	.name = "held copy",
 	.state_count = HELD_STATE_COUNT,
-	.state_names = { "watching", "shut out", "abandoned", "released", "receiving", "asked to bid", "shut out", "told", "verifying",
+	.state_names = { "watching", "shut out", "abandoned", "relieving", "released", "receiving", "asked to bid", "shut out", "told", "verifying",
 			 "verified", "succeeding the owner", "deposed", "releasing", "handing over", "succeeding the heir" },
 	.allowed = {
-		[BACKUP_WATCHING] = TO(BACKUP_SHUT_OUT) | TO(BACKUP_ABANDONED) | TO(BACKUP_RELEASED),
-		[BACKUP_SHUT_OUT] = TO(BACKUP_ABANDONED) | TO(BACKUP_RELEASED),
-		[BACKUP_ABANDONED] = TO(BACKUP_RELEASED),
+		[BACKUP_WATCHING] = TO(BACKUP_SHUT_OUT) | TO(BACKUP_ABANDONED) | TO(BACKUP_RELIEVING) | TO(BACKUP_RELEASED),
+		[BACKUP_SHUT_OUT] = TO(BACKUP_ABANDONED) | TO(BACKUP_RELIEVING) | TO(BACKUP_RELEASED),
+		[BACKUP_ABANDONED] = TO(BACKUP_RELIEVING) | TO(BACKUP_RELEASED),
 
 		[MOVE_TARGET_RECEIVING] = TO(MOVE_TARGET_ASKED_TO_BID) | TO(MOVE_TARGET_SHUT_OUT) | TO(MOVE_TARGET_TOLD),
 		[MOVE_TARGET_ASKED_TO_BID] = TO(MOVE_TARGET_RECEIVING) | TO(MOVE_TARGET_SHUT_OUT) | TO(MOVE_TARGET_TOLD),

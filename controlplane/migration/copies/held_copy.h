@@ -25,6 +25,7 @@ enum held_state {
 	BACKUP_WATCHING,  /* it waits for the owner to fail or to let go */
 	BACKUP_SHUT_OUT,  /* the owner waits for this copy on a stream that is closed here */
 	BACKUP_ABANDONED, /* it has closed its streams to the owner, and is about to claim */
+	BACKUP_RELIEVING, /* the owner is sick, serves no more, and has told it to fail over */
 	BACKUP_RELEASED,  /* the owner serves no more, and has told it to claim */
 
 	MOVE_TARGET_RECEIVING,

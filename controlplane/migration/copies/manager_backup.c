@@ -420,7 +420,8 @@ static void step_following(struct replica_manager *manager, struct replica *repl
 		replica->held.expecting_ms = 0;
 	else if (replica->held.expecting_ms == 0)
 		replica->held.expecting_ms = manager->now_ms;
-	if (held_is(&replica->held, BACKUP_RELEASED) || is_asked_to_resume(replica))
+	if (held_is(&replica->held, BACKUP_RELEASED) || held_is(&replica->held, BACKUP_RELIEVING) ||
+	    is_asked_to_resume(replica))
 		manager_command(manager, replica, PARTITION_STOP_COPY);
 	else if (held_is(&replica->held, BACKUP_SHUT_OUT) ||
 		 (is_owner_gone(manager, replica) && !stops_after_owner(manager, replica)))
@@ -474,7 +475,8 @@ static bool may_claim(const struct replica_manager *manager, const struct replic
 	if ((replica->entry.backups[1].id == manager->self.id || has_rival(manager, replica)) &&
 	    manager->now_ms < replica->since_ms + SECOND_MS)
 		return false;
-	return is_lease_over(manager, held) || manager_has_ended(manager, &held->peer);
+	return is_lease_over(manager, held) || manager_has_ended(manager, &held->peer) ||
+	       held_is(held, BACKUP_RELIEVING);
 }
 
 /* Whether an instance that has all of the partition should stay in step after this node's claim. */
@@ -631,8 +633,14 @@ static void remind_peer(struct replica_manager *manager, struct replica *replica
 	if (held_is_releasing(held) && held_has_move_target(held))
 		manager_tell(manager, held->peer.instance.id, &held->hand_over);
 	else if (held_is_releasing(held))
-		manager_say(manager, held->peer.instance.id, COPY_NOTE_RELEASE, replica,
-			    held->number);
+		manager_tell(manager, held->peer.instance.id,
+			     &(struct copy_note){
+				     .kind = COPY_NOTE_RELEASE,
+				     .partition = replica->partition,
+				     .copy = held->number,
+				     .obstacle = gossip_self(manager->gossip)->health.is_sick
+							 ? COPY_RELEASE_SICK
+							 : COPY_RELEASE_HAND_OVER });
 	else
 		manager_tell(manager, held->peer.instance.id,
 			     &(struct copy_note){
@@ -715,6 +723,14 @@ static bool is_about_to_claim(const struct replica *replica)
 	       (held_is(&replica->held, BACKUP_ABANDONED) && replica->entry.epoch != 0);
 }
 
+/* A backup leaves a sick owner out only if it is fit itself. Otherwise the only copy would be on a broken node. */
+static enum held_state find_released_state(const struct replica_manager *manager,
+					   const struct copy_note *release)
+{
+	return release->obstacle == COPY_RELEASE_SICK && manager_is_fit(manager) ? BACKUP_RELIEVING
+										 : BACKUP_RELEASED;
+}
+
 void backup_hear(struct replica_manager *manager, struct replica *replica, uint64_t from,
 		 const struct copy_note *note)
 {
@@ -728,7 +744,7 @@ void backup_hear(struct replica_manager *manager, struct replica *replica, uint6
 			held->offer.kind = 0;
 	} else if (note->kind == COPY_NOTE_RELEASE) {
 		if (is_present)
-			held_advance(held, BACKUP_RELEASED);
+			held_advance(held, find_released_state(manager, note));
 	} else if (note->kind == COPY_NOTE_SEARCH) {
 		if (is_present && is_stream_closed(manager, replica))
 			held_advance(held, held_by_move_target(held) ? MOVE_TARGET_SHUT_OUT

@@ -70,6 +70,27 @@ static bool is_deposed(const struct replica_manager *manager, const struct repli
 			replica->entry.epoch);
 }
 
+/* Returns the backup to which this owner lets go because it is sick, or NULL. That backup would
+ * otherwise wait for the end of the lease, as after the death of a host. The owner does not wait
+ * for its last writes, because they would cross the faulty network.
+ */
+static const struct sent_copy *find_relief(const struct replica_manager *manager,
+					   struct replica *replica)
+{
+	if (!gossip_self(manager->gossip)->health.is_sick || !replica_is(replica, MANAGER_OWNING) ||
+	    !replica_is_decided(replica) || is_deposed(manager, replica))
+		return NULL;
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
+		const struct sent_copy *copy = sending_find(replica, replica->entry.backups[i].id);
+		const struct member *member = manager_find(manager, &replica->entry.backups[i]);
+
+		if (copy && !copy->is_given_up &&
+		    member_may_run(manager->options.cluster, member) && !member_is_troubled(member))
+			return copy;
+	}
+	return NULL;
+}
+
 static void stop_serving(const struct replica_manager *manager, const struct replica *replica)
 {
 	recovery_hold(manager->options.cluster, replica->partition, false);
@@ -222,7 +243,7 @@ void owner_step(struct replica_manager *manager, struct replica *replica)
 	follow_proposal(replica);
 	if (swap_step_owner(manager, replica))
 		return;
-	if (is_deposed(manager, replica)) {
+	if (is_deposed(manager, replica) || find_relief(manager, replica)) {
 		manager->deposals += replica_is(replica, MANAGER_OWNING);
 		if (manager->backups_wanted == 0 && replica_is(replica, MANAGER_OWNING) &&
 		    !replica_is_mine(manager, replica))
@@ -286,7 +307,7 @@ static const char *tell_takeover(const struct held_copy *was)
 	if (held_is(was, FORMER_DEPOSED))
 		return "took its own partition again";
 	if (held_is_releasing(was))
-		return "took a partition back: the target of its move has not taken it";
+		return "took a partition back: its successor has not taken it";
 	return held_by_move_target(was) ? "took over a partition without its owner, which is dead"
 					: "took over a partition whose owner has failed";
 }
@@ -352,7 +373,7 @@ void owner_done(struct replica_manager *manager, struct replica *replica)
 		move_target_hand_over(manager, replica);
 		break;
 	case PARTITION_DEMOTE:
-		owner_step_down(manager, replica, NULL);
+		owner_step_down(manager, replica, find_relief(manager, replica));
 		break;
 	default:
 		sending_done(manager, replica);

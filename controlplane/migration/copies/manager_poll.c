@@ -112,6 +112,12 @@ static bool reaches_data_network(const struct replica_manager *manager)
 
 /* ---- the count ---- */
 
+bool manager_is_fit(const struct replica_manager *manager)
+{
+	return !node_is_unfit(gossip_self(manager->gossip)) &&
+	       manager->now_ms >= manager->fit_at_ms;
+}
+
 /* Who does not answer counts against the poll. The instance itself never abstains, so this node
  * alone is no majority.
  */
@@ -133,8 +139,7 @@ static bool is_lost_to_majority(const struct replica_manager *manager,
 		voters += answer != COPY_NOTE_ABSTAINED;
 		unreached += answer == COPY_NOTE_UNREACHED;
 	}
-	return 2 * unreached > voters && !node_is_unfit(gossip_self(manager->gossip)) &&
-	       manager->now_ms >= manager->fit_at_ms;
+	return 2 * unreached > voters && manager_is_fit(manager);
 }
 
 bool manager_is_lost(struct replica_manager *manager, const struct node_instance *instance,

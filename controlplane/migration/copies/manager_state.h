@@ -334,6 +334,8 @@ uint32_t manager_index_of(const struct replica_manager *manager, const struct me
  */
 bool manager_is_lost(struct replica_manager *manager, const struct node_instance *instance,
 		     uint64_t quiet_ms);
+/* Whether this node has been fit for so long that it may go on without another one. */
+bool manager_is_fit(const struct replica_manager *manager);
 enum peer_reach manager_data_reach(const struct replica_manager *manager,
 				   const struct manager_peer *peer);
 /* Whether the member is neither troubled nor silent on the data network: only then it gets new copies. Accepts NULL. */

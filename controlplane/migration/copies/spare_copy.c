@@ -102,8 +102,10 @@ static bool has_lacked_memory(const struct replica_manager *manager, const struc
 
 static bool is_worth_keeping(const struct replica_manager *manager, const struct replica *replica)
 {
-	/* A node that stays has handed the partition over for good. */
-	if (held_is_releasing(&replica->held) && !node_is_stopping(gossip_self(manager->gossip)))
+	const struct node *self = gossip_self(manager->gossip);
+
+	/* A healthy node that stays has handed the partition over for good. */
+	if (held_is_releasing(&replica->held) && !node_is_stopping(self) && !self->health.is_sick)
 		return false;
 	return is_wanted(manager, replica) && partition_is_copy(partition_of(manager, replica)) &&
 	       !has_lacked_memory(manager, replica);

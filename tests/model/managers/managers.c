@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Faults, repairs, deaths and late messages at every step of three replica managers: `managers [--faults N] [--repairs N] [--deaths N] [--late N]
- * [--copies 1|2|3] [--witness 0|1] [--move 0|1] [--hasty 0|1] [--cancels 0|1] [--local 0|1] [--table-bits N]`.
+ * [--copies 1|2|3] [--witness 0|1] [--move 0|1] [--hasty 0|1] [--cancels 0|1] [--local 0|1] [--sick 0|1] [--table-bits N]`.
  */
 #include "tests/model/managers/managers.h"
 
@@ -20,6 +20,9 @@ static void begin(struct model *model)
 
 	model->config.partition_count = 1;
 	model->is_service_promised = state->budgets.faults <= 1;
+	model->outage_ms_max = model->is_sick && state->budgets.late + state->budgets.deaths == 0
+				       ? SICK_OUTAGE_MS + model->moves * DRAIN_MS
+				       : OUTAGE_MS;
 	state->now_ms = state->served_ms = START_MS;
 	state->victim = NODES;
 	table_init(model);
@@ -77,12 +80,19 @@ int main(int argc, char **argv)
 	struct budgets *budgets = &model.state.budgets;
 	uint32_t table_bits = 24;
 	const struct model_option options[] = {
-		{ "--faults", &budgets->faults, 0, 3 },   { "--repairs", &budgets->repairs, 0, 3 },
-		{ "--deaths", &budgets->deaths, 0, 1 },   { "--late", &budgets->late, 0, LATE_MAX },
-		{ "--copies", &model.copies, 1, 3 },      { "--witness", &model.has_witness, 0, 1 },
-		{ "--move", &model.moves, 0, 1 },         { "--hasty", &model.is_hasty, 0, 1 },
-		{ "--cancels", &budgets->cancels, 0, 1 }, { "--local", &model.is_local, 0, 1 },
-		{ "--table-bits", &table_bits, 16, 32 },  { 0 },
+		{ "--faults", &budgets->faults, 0, 3 },
+		{ "--repairs", &budgets->repairs, 0, 3 },
+		{ "--deaths", &budgets->deaths, 0, 1 },
+		{ "--late", &budgets->late, 0, LATE_MAX },
+		{ "--copies", &model.copies, 1, 3 },
+		{ "--witness", &model.has_witness, 0, 1 },
+		{ "--move", &model.moves, 0, 1 },
+		{ "--hasty", &model.is_hasty, 0, 1 },
+		{ "--cancels", &budgets->cancels, 0, 1 },
+		{ "--local", &model.is_local, 0, 1 },
+		{ "--sick", &model.is_sick, 0, 1 },
+		{ "--table-bits", &table_bits, 16, 32 },
+		{ 0 },
 	};
 
 	model.copies = 2;

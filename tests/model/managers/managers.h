@@ -31,6 +31,7 @@
  *       with the table and backups, each node that the committed entry names has that write, or had it when it died
  *   11  at most one node may answer
  *   12  with one fault at most: a write is acknowledged at least every OUTAGE_MS, where the members can tell who is broken
+ *       if a sick node is all that goes wrong, one is acknowledged at least every SICK_OUTAGE_MS
  *   30  with backups and without faults, no request is parked while the voters commit, and a cancelled move changes no owner
  *
  * With local acknowledgements, only a failover may lose writes.
@@ -43,6 +44,10 @@
 #define TARGET 1u /* of the move; its source is node 0 */
 #define TICK_MS 250u
 #define OUTAGE_MS 5000u
+/* A sick node needs one tick to say so, and its successor one to take a write. */
+#define SICK_OUTAGE_MS (2 * TICK_MS)
+/* A hand-over that is under way may first wait so long for its last writes. */
+#define DRAIN_MS 500u
 #define QUEUE_MAX 64u
 #define LATE_MAX 2u
 #define CHOICES_MAX 16u
@@ -59,7 +64,8 @@ enum defect {
 	DEFECT_BUS_OUT = 16,
 	DEFECT_BUS = DEFECT_BUS_IN | DEFECT_BUS_OUT,
 	DEFECT_PAUSE = 32,
-	DEFECT_PAIR = 64, /* no data passes between it and the next node */
+	DEFECT_PAIR = 64,  /* no data passes between it and the next node */
+	DEFECT_SICK = 128, /* The node calls itself sick, whether or not its frames still pass. */
 };
 
 /* A copy that a worker sends. */
@@ -98,6 +104,7 @@ struct sight {
 	uint32_t data_silent_ms;
 	uint32_t troubles;
 	uint32_t has_ended;
+	uint32_t is_sick;
 };
 
 /* The members of a manager_probe before its answers, and those of the members that there are. */
@@ -227,7 +234,9 @@ struct model {
 	uint32_t moves;       /* the partition, from node 0 to node 1, as the search begins */
 	uint32_t is_hasty;
 	uint32_t is_local; /* Owners acknowledge writes before their backups have them. */
+	uint32_t is_sick;  /* The first fault is that a node calls itself sick. */
 	bool is_service_promised;
+	uint64_t outage_ms_max;
 	uint64_t begin_ms;
 	struct cluster_config config;
 	struct state state;

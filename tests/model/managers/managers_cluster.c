@@ -84,6 +84,7 @@ static void show_site(struct host *host)
 		const struct sight *sight = &host->site->sights[index_of(member->node.id)];
 
 		member->node.health.troubles = sight->troubles;
+		member->node.health.is_sick = sight->is_sick;
 		member->machine.state = sight->bus_silent_ms >= DEAD_MS      ? MEMBER_DEAD
 					: sight->bus_silent_ms >= SUSPECT_MS ? MEMBER_SUSPECT
 									     : MEMBER_ALIVE;
@@ -106,6 +107,7 @@ void host_gossip(struct host *host)
 		}
 		sight->bus_silent_ms = 0;
 		sight->troubles = other->defects & DEFECT_LINK ? NODE_TROUBLE_PORT_DOWN : 0;
+		sight->is_sick = (other->defects & DEFECT_SICK) != 0;
 	}
 }
 

@@ -22,6 +22,8 @@ static const struct {
 	{ "both its cables carry nothing", DEFECT_DATA | DEFECT_BUS },
 	{ "it is paused", DEFECT_PAUSE },
 	{ "no data passes to the next node", DEFECT_PAIR },
+	{ "it is sick, but its frames pass", DEFECT_SICK },
+	{ "it is sick, and loses all frames", DEFECT_SICK | DEFECT_DATA },
 };
 
 /* ---- replica managers as bytes ---- */
@@ -127,7 +129,7 @@ static void check(struct model *model)
 	}
 	if (is_service_promised(model))
 		model->outage_ms = RTE_MAX(model->outage_ms, state->now_ms - state->served_ms);
-	if (model->outage_ms > OUTAGE_MS)
+	if (model->outage_ms > model->outage_ms_max)
 		model->violation = "invariant 12: no write is taken for too long";
 }
 
@@ -224,6 +226,10 @@ static void spend(struct state *state, uint32_t *budget, uint32_t node)
 static void try_faults(struct model *model, const struct state *before, uint32_t node)
 {
 	for (uint32_t i = 0; i < RTE_DIM(faults) && !model->violation; i++) {
+		const bool is_sickness = faults[i].defects & DEFECT_SICK;
+
+		if (model->is_sick ? before->victim == NODES && !is_sickness : is_sickness)
+			continue;
 		spend(&model->state, &model->state.budgets.faults, node);
 		model->state.sites[node].defects |= faults[i].defects;
 		go_on(model, before, faults[i].name, node);

@@ -272,7 +272,8 @@ int dataplane_submit(struct dataplane *dataplane, struct partition_command *comm
 		break;
 	case PARTITION_FINALIZE:
 		if (host->model->is_local &&
-		    held_is(&host->manager->replica->held, BACKUP_ABANDONED))
+		    (held_is(&host->manager->replica->held, BACKUP_ABANDONED) ||
+		     held_is(&host->manager->replica->held, BACKUP_RELIEVING)))
 			host->model->state.acked = worker->version;
 		host->site->has_taken_over = true;
 		host->model->takeovers++;
