@@ -26,6 +26,14 @@ uint32_t cluster_count_members(const struct cluster *cluster);
  */
 enum member_state member_reported_state(const struct cluster *cluster, const struct member *member);
 
+/* --- Who gives way (giving_way.c) --- */
+
+/* Whether 'end' is to give way for its trouble with 'other' on the data network. The answer
+ * considers all such pairs, and is yes for at most one member or one zone of the cluster.
+ */
+bool cluster_chooses_end(const struct cluster *cluster, const struct node *end,
+			 const struct node *other);
+
 /* --- The lease (cluster_lease.c) --- */
 
 /* Counts how often this node has lost its lease, since the last minute without such a loss. */

@@ -113,16 +113,6 @@ static void look_at_flows(const struct cluster *cluster, const struct node *othe
 		peer_path_note_dead_flow(&link->path);
 }
 
-/* If only the link between two members is lossy, the one with the higher id gives way. */
-static bool yields_link(const struct cluster *cluster, const struct node *other)
-{
-	const struct node *self = cluster_self(cluster);
-
-	return self->id > other->id && node_symptom_towards(self, other) == PEER_LOSSY_ALONE &&
-	       count_paths(cluster, self, HARMFUL) == 1 &&
-	       count_paths(cluster, other, HARMFUL) == 1;
-}
-
 bool sickness_is_flow_dead(const struct node *a, const struct node *b)
 {
 	return node_ids_has(&a->health.dead_flows, b->id) ||
@@ -144,23 +134,24 @@ uint32_t sickness_dead_flows(const struct cluster *cluster, const struct node *n
 	return count;
 }
 
-/* The end with dead flows to more members gives way, or else the one with the higher id. The other
- * end must blame it, which shows that most paths of that end work. No load explains a dead flow.
+/* Whether this node is the chosen end of a dead flow, or of a path for whose losses the two ends
+ * blame each other. The other end must blame it, which shows that most paths of that end work.
+ * 'may_be_load' excuses a lossy path, but no load explains a dead flow.
  */
-static bool yields_flow(const struct cluster *cluster)
+static bool is_chosen_end(const struct cluster *cluster, bool may_be_load)
 {
 	const struct node *self = cluster_self(cluster);
-	const uint32_t own = sickness_dead_flows(cluster, self);
 
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
-		uint32_t others;
 
-		if (!has_dead_flow(cluster, self, member) || member_is_sick(member) ||
+		if (!member_may_run(cluster, member) ||
 		    node_symptom_towards(&member->node, self) < BLAMING)
 			continue;
-		others = sickness_dead_flows(cluster, &member->node);
-		if (own > others || (own == others && self->id > member->node.id))
+		if ((sickness_is_flow_dead(self, &member->node) ||
+		     (!may_be_load &&
+		      node_symptom_towards(self, &member->node) == PEER_LOSSY_ALONE)) &&
+		    cluster_chooses_end(cluster, self, &member->node))
 			return true;
 	}
 	return false;
@@ -212,9 +203,6 @@ static bool is_accused(const struct cluster *cluster, const enum peer_symptom *s
 			continue;
 		accuses = node_symptom_towards(&member->node, self) >= BLAMING;
 		suffers = accuses || symptoms[i] >= HARMFUL;
-		if (accuses && !has_dead_flow(cluster, self, member) &&
-		    yields_link(cluster, &member->node))
-			return true;
 		/* A witness need not be on the data network. */
 		count += suffers || nodes_are_linked(self, &member->node);
 		if (!is_credible(cluster, &member->node, HARMFUL))
@@ -289,13 +277,14 @@ void sickness_look(const struct cluster *cluster, const struct dataplane *datapl
 		   const struct sync_trials *trials, bool is_swamped, struct node_health *health)
 {
 	const struct node *self = cluster_self(cluster);
+	const bool may_be_load = is_swamped && !self->health.is_sick;
 	enum peer_symptom symptoms[NODE_COUNT_MAX] = { PEER_SOUND };
 
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++)
 		symptoms[i] = find_symptom(cluster, dataplane, trials, i, health);
 	collect_paths(cluster, symptoms, &health->paths);
-	health->is_sick = (yields_flow(cluster) || ((self->health.is_sick || !is_swamped) &&
-						    is_accused(cluster, symptoms))) &&
+	health->is_sick = (is_chosen_end(cluster, may_be_load) ||
+			   (!may_be_load && is_accused(cluster, symptoms))) &&
 			  is_dispensable(cluster);
 	if (health->is_sick && !self->health.is_sick)
 		log_warning(cluster_log(cluster), "cluster",
