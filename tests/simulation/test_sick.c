@@ -194,6 +194,79 @@ SCENE(the_end_with_more_dead_flows_gives_way, .copies = 2, .node_count = 5, .wor
 	CU_ASSERT(is_only_problem(sim, "The likely cause is a firewall"));
 }
 
+static uint32_t find_sick_nodes(const struct sim *sim)
+{
+	uint32_t nodes = 0;
+
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		nodes |= (uint32_t)cluster_self(cluster_at(sim, i))->health.is_sick << i;
+	return nodes;
+}
+
+/* Drops one flow from node 'from' to each of 'nodes', and lets that node test it. */
+static void kill_flows(struct sim *sim, uint32_t from, uint32_t nodes, struct peer_flow flow)
+{
+	sim->servers[from].sickness =
+		(struct sim_sickness){ .dead_flows = SIM_FLOW(flow.from, flow.to),
+				       .spared_nodes = ~nodes };
+	for (uint32_t to = 0; to < sim->node_count; to++) {
+		if (nodes >> to & 1)
+			peer_flow_report(&link_of(sim, from, to)->flow_test, flow);
+	}
+}
+
+/* The healthy node 5 is in as many bad pairs as each faulty node. */
+SCENE(a_zone_with_dead_flows_gives_way, .copies = 2, .node_count = 6, .worker_count = 2,
+      .layout = &(struct sim_layout){ .zones = { 1, 1, 2, 2, 3, 3 } })
+{
+	kill_flows(sim, 0, 1u << 2 | 1u << 5, (struct peer_flow){ 1, 1 });
+	kill_flows(sim, 1, 1u << 3 | 1u << 5, (struct peer_flow){ 1, 0 });
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	for (uint32_t second = 0; second < 10; second++) {
+		CU_ASSERT_EQUAL(find_sick_nodes(sim), 1u << 0 | 1u << 1);
+		sim_run_for(sim, SECOND_US, NULL);
+	}
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		CU_ASSERT_EQUAL(count_owned(sim, i) == 0, i < 2);
+	sim_mend(sim);
+	sick_node_prepare(sim);
+}
+
+static uint32_t bit_of_higher_id(uint32_t a, uint32_t b)
+{
+	return 1u << (sim_node_id(a) > sim_node_id(b) ? a : b);
+}
+
+static void expect_only_the_first_to_give_way(struct sim *sim)
+{
+	kill_flows(sim, 0, 1u << 1, (struct peer_flow){ 1, 1 });
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(find_sick_nodes(sim), bit_of_higher_id(0, 1));
+	kill_flows(sim, 3, 1u << 4, (struct peer_flow){ 1, 1 });
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT(peer_flow_is_dead(&link_of(sim, 3, 4)->flow_test));
+	CU_ASSERT_EQUAL(find_sick_nodes(sim), bit_of_higher_id(0, 1));
+	sim->servers[0].sickness = (struct sim_sickness){ 0 };
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(find_sick_nodes(sim), bit_of_higher_id(3, 4));
+	sim_mend(sim);
+}
+
+/* A zone that has all nodes counts as none. */
+static void two_separate_faults_cost_one_node(void)
+{
+	static const struct sim_layout layouts[] = { { .zones = { 0 } },
+						     { .zones = { 1, 1, 1, 1, 1 } },
+						     { .zones = { 1, 2, 3, 4, 5 } } };
+
+	for (uint32_t i = 0; i < RTE_DIM(layouts); i++)
+		play((struct sim_options){ .copies = 2,
+					   .node_count = 5,
+					   .worker_count = 2,
+					   .layout = &layouts[i] },
+		     expect_only_the_first_to_give_way);
+}
+
 static bool has_any_symptom(struct sim *sim)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
@@ -512,6 +585,43 @@ SCENE(a_sick_owner_begins_no_copy, .copies = 2)
 		invited += manager->sending_count;
 	}
 	CU_ASSERT_EQUAL(invited, 0);
+}
+
+static bool is_last_replaced(struct sim *sim)
+{
+	uint32_t served = 0;
+
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		served += i == 2 ? 0 : count_owned(sim, i);
+	return served == sim->partition_count;
+}
+
+static void expect_quick_failover(struct sim *sim)
+{
+	uint64_t failovers = 0;
+	uint32_t owned;
+
+	sim_make_sick(sim, 2, SIM_LOSES_BOTH_WAYS);
+	owned = count_owned(sim, 2);
+	CU_ASSERT(sim_run_for(sim, 15 * SECOND_US, is_last_sick));
+	CU_ASSERT(sim_run_for(sim, 500 * MS, is_last_replaced));
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		failovers += manager_counters(sim->servers[i].node->migrator->manager)->failovers;
+	CU_ASSERT(owned > 0 && failovers == owned);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT(
+		cluster_table_find(cluster_table_of(cluster_at(sim, 0)), sim_node_id(2))->failures >
+		0);
+	sim_mend(sim);
+}
+
+static void a_sick_owner_lets_go_at_once(void)
+{
+	for (uint32_t copies = 2; copies <= 3; copies++) {
+		play((struct sim_options){ .copies = copies }, expect_quick_failover);
+		play((struct sim_options){ .copies = copies, .node_count = 6, .worker_count = 2 },
+		     expect_quick_failover);
+	}
 }
 
 SCENE(a_restart_is_no_repair, .copies = 2)
@@ -1033,6 +1143,8 @@ int main(void)
 		UNIT_TEST(a_node_with_dead_flows_is_left_out),
 		UNIT_TEST(one_end_of_a_dead_flow_gives_way),
 		UNIT_TEST(the_end_with_more_dead_flows_gives_way),
+		UNIT_TEST(a_zone_with_dead_flows_gives_way),
+		UNIT_TEST(two_separate_faults_cost_one_node),
 		UNIT_TEST(a_stalled_worker_is_no_dead_flow),
 		UNIT_TEST(lasting_errors_fail_the_check),
 		UNIT_TEST(missing_answers_count_only_on_a_path_with_loss),
@@ -1060,6 +1172,7 @@ int main(void)
 		UNIT_TEST(a_sick_leader_steps_down),
 		UNIT_TEST(a_new_replica_on_a_slow_link_is_kept),
 		UNIT_TEST(a_sick_owner_begins_no_copy),
+		UNIT_TEST(a_sick_owner_lets_go_at_once),
 		UNIT_TEST(a_restart_is_no_repair),
 		UNIT_TEST(another_death_is_no_repair),
 		UNIT_TEST(a_node_whose_syncs_stall_is_left_out),
