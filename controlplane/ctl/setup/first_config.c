@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <time.h>
 
 #include "controlplane/config/option_value.h"
 #include "controlplane/util/printable.h"
@@ -117,11 +118,13 @@ static void write_cluster(const struct first_config *config, FILE *out)
 		"memory.\n"
 		"  handover_ms: %u\n",
 		config->host_count, handover_ms(&config->options));
+	/* The name has the time, so that a new cache does not continue an earlier one of its host. */
 	if (config->is_cache)
-		fputs("  # The node remembers its cluster here, so that any majority can restart "
-		      "it.\n"
-		      "  votes_file: /var/lib/godwit/votes\n",
-		      out);
+		fprintf(out,
+			"  # The node remembers its cluster here, so that any majority can restart "
+			"it.\n"
+			"  votes_file: /var/lib/godwit/votes-%lld\n",
+			(long long)time(NULL));
 }
 
 /* The guests and their networks stand in one file, so that no node gets only the former. */
