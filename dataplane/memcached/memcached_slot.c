@@ -507,7 +507,7 @@ static void send_result(struct memcached_session *session, const struct memcache
 
 	if (answer.result == MEMCACHED_DONE)
 		answer.result = session->aside_result;
-	if (answer.result == MEMCACHED_TOO_FEW_COPIES && session->may_have_flushed)
+	if (answer.result != MEMCACHED_DONE && session->may_have_flushed)
 		answer.result = MEMCACHED_UNKNOWN;
 	session->aside_result = MEMCACHED_DONE;
 	session->may_have_flushed = false;

@@ -296,6 +296,10 @@ static void a_flush_of_some_partitions_is_not_called_refused(void)
 	talk(story, input, "SERVER_ERROR may be done or not\r\nEND\r\n");
 	shared->backups[3] = 0;
 	talk(story, "flush_all\r\n", "SERVER_ERROR not done, too few copies\r\n");
+	shared->backups_min = 0;
+	unit_cluster_agree(&story->cluster, 3, WIRE_MAP_NO_OWNER, 2);
+	story->cluster.nodes[0].route->is_lost[3] = true;
+	talk(story, "flush_all\r\n", "SERVER_ERROR may be done or not\r\n");
 	end(story);
 }
 
