@@ -343,7 +343,7 @@ struct front_session {
 	bool is_known;
 	/* The session waits for something that other sessions use, so it is polled in each turn. */
 	bool is_starved;
-	/* The connection is closed. */
+	/* The connection is closed, or the dialect has asked for that. */
 	bool has_left;
 	/* The client has connected with TLS. */
 	bool is_tls;
@@ -471,6 +471,14 @@ uint32_t front_read_count(const struct front_host *host, const struct shard_batc
 static inline void front_session_end(struct front_session *session)
 {
 	session->is_over = true;
+}
+
+/* Has the connection closed without the replies that are still due. The dialect must add nothing
+ * more to the output.
+ */
+static inline void front_session_break_off(struct front_session *session)
+{
+	session->is_over = session->has_left = true;
 }
 
 /* Counts commands for the list of the busiest clients. */

@@ -13,6 +13,7 @@
 #include "dataplane/resp/resp_rename.h"
 #include "dataplane/resp/resp_script.h"
 #include "dataplane/resp/resp_share.h"
+#include "dataplane/resp/resp_task.h"
 #include "dataplane/resp/resp_unlock.h"
 #include "dataplane/wire/wire_slot.h"
 
@@ -200,7 +201,7 @@ bool resp_batch_create(struct resp_session *session, struct resp_command *comman
 	batch->unsplit = batch->commands = commands;
 	batch->database = session->database;
 	batch->is_transaction = watch != NULL;
-	batch->is_stepwise = session->is_stepwise && !session->is_resp3;
+	batch->is_stepwise = watch && session->is_stepwise && !session->is_resp3;
 	if (watch) {
 		batch->tasks[batch->count++].reply = resp_number(RESP_ARRAY, command_count);
 		batch->watched_version = watch->version;
@@ -272,13 +273,57 @@ void resp_batch_destroy(struct front_host *host, struct resp_batch *batch)
 
 /* ---- joining ---- */
 
-/* Combines the replies for a command's keys. One failed key fails the command. The error says "not
- * done" only if that holds for all keys that were to be written.
+static bool may_write(const struct resp_action *action)
+{
+	return !resp_action_is_read(action) && !(action->options & RESP_ONLY_READS);
+}
+
+/* Whether the reply says that the cluster lacks an owner, replicas or memory. Any other error is
+ * caused by the command itself or by its key's value.
  */
+static bool is_failure(const struct resp_reply *reply)
+{
+	return reply->kind == RESP_ERROR && !reply->is_owned &&
+	       (reply->refusal == FRONT_REFUSAL_CLUSTER ||
+		reply->refusal == FRONT_REFUSAL_NO_MEMORY);
+}
+
+static void note_write(struct resp_batch *batch, const struct resp_reply *reply)
+{
+	const bool has_failed = batch->failure.kind != RESP_NOTHING;
+
+	if (!is_failure(reply)) {
+		batch->has_other_write = true;
+		return;
+	}
+	batch->has_other_write |= has_failed && reply->bytes != batch->failure.bytes;
+	/* A silent owner counts before a lack of memory, because its write may still be done. */
+	if (!has_failed || reply->refusal == FRONT_REFUSAL_CLUSTER)
+		batch->failure = *reply;
+}
+
+bool resp_batch_note_done(struct front_host *host, struct resp_batch *batch,
+			  struct resp_task *first)
+{
+	/* RENAME judges its own writes, because it may repeat or undo them. */
+	if (batch->is_renaming)
+		return true;
+	for (const struct resp_task *task = first; task; task = task->next) {
+		batch->has_value |=
+			task->reply.kind == RESP_STRING || task->reply.kind == RESP_ENCODED;
+		if (may_write(&task->action))
+			note_write(batch, &task->reply);
+	}
+	if (likely(batch->failure.kind == RESP_NOTHING))
+		return true;
+	resp_tasks_drop_replies(host, first);
+	return false;
+}
+
+/* Combines the replies for a command's keys. One failed key fails the command. */
 static void fold(struct front_host *host, struct resp_task *head)
 {
 	struct resp_task *parts = head + 1, *failed = NULL;
-	bool are_alike = true;
 	int64_t sum = 0;
 
 	for (struct resp_task *part = parts; part < parts + head->part_count; part++) {
@@ -286,13 +331,8 @@ static void fold(struct front_host *host, struct resp_task *head)
 			failed = part;
 		else if (part->reply.kind == RESP_INTEGER)
 			sum += part->reply.number;
-		are_alike &=
-			part->reply.kind == RESP_ERROR && part->reply.bytes == parts->reply.bytes;
 	}
-	if (failed && failed->reply.refusal == FRONT_REFUSAL_CLUSTER && !are_alike &&
-	    !resp_action_is_read(&failed->action)) {
-		head->reply = resp_failure(PROXY_UNKNOWN, 0);
-	} else if (failed) {
+	if (failed) {
 		head->reply = failed->reply;
 		failed->reply = resp_nothing();
 	} else if (head->fold == RESP_FOLD_ARRAY) {
@@ -357,27 +397,47 @@ static bool is_rest_sound(struct resp_batch *batch, const struct resp_task *last
 void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
 			   const struct resp_task *last)
 {
+	const bool must_free = host->large_size > host->large_size_max / 2 &&
+			       (batch->has_value || !batch->is_transaction);
+
 	while (&batch->tasks[batch->done] <= last && !batch->tasks[batch->done].is_deferred)
 		batch->done++;
-	if ((host->large_size > host->large_size_max / 2 || is_rest_sound(batch, last)) &&
-	    !batch->stays_whole && !takes_verdict(batch))
+	if ((must_free || is_rest_sound(batch, last)) && !batch->stays_whole &&
+	    !takes_verdict(batch))
 		join_until(host, batch, &batch->tasks[batch->done]);
+}
+
+/* Returns the reply that replaces those of all tasks, or RESP_NOTHING. */
+static struct resp_reply verdict_of(const struct resp_batch *batch)
+{
+	if (takes_verdict(batch) && batch->verdict.kind != RESP_NOTHING)
+		return batch->verdict;
+	if (batch->failure.kind == RESP_NOTHING || !batch->has_other_write)
+		return batch->failure;
+	if (batch->failure.refusal == FRONT_REFUSAL_CLUSTER)
+		return resp_failure(PROXY_UNKNOWN, 0);
+	return resp_refusal(FRONT_REFUSAL_NO_MEMORY,
+			    "OOM some writes found no room, and others may be done: "
+			    "read before you repeat it");
 }
 
 void resp_batch_join(struct front_host *host, struct resp_batch *batch)
 {
+	const struct resp_reply verdict = verdict_of(batch);
+
 	assert(batch->is_split && !batch->is_joined);
 	batch->is_joined = true;
-	if (takes_verdict(batch) && batch->verdict.kind != RESP_NOTHING) {
-		drop_replies(host, batch->tasks, batch->count);
-		/* After WATCH, an error of EXEC gets no "-1 " before it. php-redis would take that
-		 * for a conflict, and repeat a transaction that may be done.
-		 */
-		batch->tasks[0].reply = batch->is_stepwise && !batch->is_watching
-						? resp_exec_error(host, batch->verdict)
-						: batch->verdict;
-		batch->joined = 1;
+	if (verdict.kind == RESP_NOTHING) {
+		join_until(host, batch, batch->tasks + batch->count - batch->is_watching);
 		return;
 	}
-	join_until(host, batch, batch->tasks + batch->count - batch->is_watching);
+	assert(batch->joined == 0);
+	drop_replies(host, batch->tasks, batch->count);
+	/* After WATCH, an error of EXEC gets no "-1 " before it. php-redis would take that for a
+	 * conflict, and repeat a transaction that may be done.
+	 */
+	batch->tasks[0].reply = batch->is_stepwise && !batch->is_watching
+					? resp_exec_error(host, verdict)
+					: verdict;
+	batch->joined = 1;
 }

@@ -41,15 +41,24 @@ uint64_t resp_batch_size(const struct resp_batch *batch);
 /* Frees the batch with its commands and replies. Accepts NULL. */
 void resp_batch_destroy(struct front_host *host, struct resp_batch *batch);
 
+/* Notes the replies of the finished tasks on one key, which begin with 'first'. Returns false once
+ * the cluster has failed any write of the batch. The tasks' replies are then freed, because the
+ * batch's reply will be one error.
+ */
+bool resp_batch_note_done(struct front_host *host, struct resp_batch *batch,
+			  struct resp_task *first);
+
 /* Combines the replies when all tasks are done. Sent one after the other, they then form the
- * batch's reply.
+ * batch's reply. After a failed write that is one error, which says "not done" only if all writes
+ * have got that error.
  */
 void resp_batch_join(struct front_host *host, struct resp_batch *batch);
 
 /* Releases the replies up to 'last' for sending before the batch is done. It does so if all later
  * keys of an MGET have succeeded, or while half of the memory budget is used, because half-built
- * replies could wait for each other's memory. A key that fails afterwards becomes an error within
- * the array.
+ * replies could wait for each other's memory. A transaction is held back until it has a value to
+ * send. A read that fails afterwards becomes an error within the array. If a write fails
+ * afterwards, the caller must close the connection.
  */
 void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
 			   const struct resp_task *last);

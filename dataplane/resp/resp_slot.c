@@ -307,8 +307,19 @@ static void note_removal(struct resp_session *session, const struct resp_reply *
 	session->invalidation->is_incomplete |= reply->kind != RESP_INTEGER;
 }
 
+/* Closes the connection of a transaction whose write has failed after the beginning of its array
+ * was sent. The client would take the whole array for a commit. Always returns false.
+ */
+static __rte_noinline bool break_off(struct resp_session *session, const struct resp_slot *slot)
+{
+	if (!session->front.has_left)
+		resp_count_error(&session->front, &slot->batch->failure, rule_of(slot));
+	front_session_break_off(&session->front);
+	return false;
+}
+
 /* Sends the replies of a finished slot, or keeps its result for later. Returns false if the output
- * has no room for the rest.
+ * has no room for the rest, or if the connection is to be closed.
  */
 static inline bool send_slot(struct resp_session *session, const struct resp_slot *slot,
 			     struct front_output *output)
@@ -322,6 +333,8 @@ static inline bool send_slot(struct resp_session *session, const struct resp_slo
 			count_hit(&session->front, slot->tasks);
 	} else if (slot->kind == RESP_SLOT_PART) {
 		slot->tasks->is_deferred = false;
+		if (unlikely(!resp_batch_note_done(session->front.host, batch, slot->tasks)))
+			return batch->joined == 0 || break_off(session, slot);
 		resp_batch_join_early(session->front.host, batch, slot->tasks);
 		if (!send_tasks(session, slot, output))
 			return false;
@@ -368,7 +381,7 @@ enum front_awaits resp_slots_send(struct front_session *front, struct front_outp
 	while ((slot = (struct resp_slot *)front->first) &&
 	       (slot->is_done || go_on(session, slot, output))) {
 		if (!send_slot(session, slot, output))
-			return FRONT_AWAITS_OUTPUT;
+			return front->has_left ? FRONT_AWAITS_EVENT : FRONT_AWAITS_OUTPUT;
 		remove_first(front);
 	}
 	if (unlikely(front->large_count > 0))

@@ -138,6 +138,10 @@ struct resp_batch {
 	bool stays_whole;
 	/* The batch is a RENAME that may need a further task. */
 	bool is_renaming;
+	/* A finished write has not got the error in 'failure', so it may have been done. */
+	bool has_other_write;
+	/* A finished task has a value as its reply, whose memory is freed when it is sent. */
+	bool has_value;
 	/* resp_share_fetch() has looked up so many script digests of the command that is being
 	 * split into tasks.
 	 */
@@ -151,6 +155,8 @@ struct resp_batch {
 	 * or could not be reached.
 	 */
 	struct resp_reply verdict;
+	/* This is the error of a write that the cluster has failed, or RESP_NOTHING. */
+	struct resp_reply failure;
 	/* The batch's unsent replies hold so many bytes. This is RESP_BATCH_FULL after a reply has
 	 * found no memory.
 	 */

@@ -38,6 +38,12 @@ void resp_tasks_set_replies(struct resp_slot *slot, struct resp_reply reply)
 		slot->batch->verdict = reply;
 }
 
+void resp_tasks_drop_replies(struct front_host *host, struct resp_task *first)
+{
+	for (struct resp_task *task = first; task; task = task->next)
+		resp_reply_replace(host, &task->reply, resp_nothing());
+}
+
 void resp_tasks_go_unanswered(struct resp_slot *slot, uint8_t outcome)
 {
 	const struct front_session *front = &resp_session_of(slot)->front;

@@ -28,4 +28,7 @@ void resp_tasks_go_unanswered(struct resp_slot *slot, uint8_t outcome);
  */
 void resp_tasks_lack_memory(struct resp_slot *slot);
 
+/* Frees the replies of the tasks on one key, which begin with 'first'. */
+void resp_tasks_drop_replies(struct front_host *host, struct resp_task *first);
+
 #endif
