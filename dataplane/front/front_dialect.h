@@ -208,10 +208,12 @@ struct front_dialect {
 	 * dialect keeps no pointer to that value.
 	 */
 	void (*moved)(struct front_slot *slot);
-	/* Frees what it can of a session whose connection is closed, and may begin the last operations
-	 * of a command. It is called again after each answer, until no operation is under way.
+	/* Goes on with the writing commands that a session had begun when its connection was closed,
+	 * and drops its reads and replies. Returns true when nothing is left to begin. The front
+	 * calls it after each answer or wake-up, or else in each turn, until it has returned true
+	 * and no operation is under way.
 	 */
-	void (*leave)(struct front_session *session);
+	bool (*leave)(struct front_session *session);
 	/* The host's 'states' gets a zeroed block of so many bytes for the dialect. */
 	size_t state_size;
 	/* The dialect builds replies in memory, and so needs the limits of enum front_stage. */

@@ -52,7 +52,7 @@ struct connection {
 	bool is_shut;
 	/* The client sends nothing more. */
 	bool has_ended;
-	/* The socket is closed. The struct remains until its requests have ended. */
+	/* The socket is closed. The struct remains until the commands that have begun are finished. */
 	bool is_lost;
 	/* The connection is in the front's list 'to_serve'. */
 	bool is_listed;

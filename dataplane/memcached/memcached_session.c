@@ -535,6 +535,8 @@ static bool act_flush(struct memcached_session *session, const struct memcached_
 		front_note_flush(&session->front, "flush_all");
 	if (command->expiry > 0)
 		delay = expiry_of(session, command->expiry);
+	session->is_flushing = true;
+	session->flush_expiry = command->expiry;
 	for (; session->step < host->partition_count; session->step++) {
 		struct plan plan = plan_of(command, WIRE_FLUSH);
 
@@ -548,6 +550,7 @@ static bool act_flush(struct memcached_session *session, const struct memcached_
 		if (!ask(session, &plan))
 			return false;
 	}
+	session->is_flushing = false;
 	front_slot_hold(&session->front, &memcached_slot_add(session, SLOT_RESULT, command)->front);
 	front_count(session->front.counters, MEMCACHED_COUNT_CMD_FLUSH);
 	return true;
@@ -725,6 +728,19 @@ static bool is_filling(const struct front_session *front)
 	return session->store && memcached_transfer_is_filling(session->store);
 }
 
+static bool leave(struct front_session *front)
+{
+	struct memcached_session *session = (struct memcached_session *)front;
+	const bool are_slots_done = memcached_slots_leave(front);
+
+	if (!session->is_flushing)
+		return are_slots_done;
+	/* The input that held the rest of the flush is gone, so its command is made again. */
+	act_flush(session, &(struct memcached_command){ .verb = MEMCACHED_FLUSH,
+							.expiry = session->flush_expiry });
+	return false;
+}
+
 const struct front_dialect memcached_dialect = {
 	.name = "memcached",
 	.index = DIALECT_MEMCACHED,
@@ -743,5 +759,5 @@ const struct front_dialect memcached_dialect = {
 	.is_filling = is_filling,
 	.fill = memcached_transfers_fill,
 	.held_size = memcached_transfers_size,
-	.leave = memcached_transfers_leave,
+	.leave = leave,
 };

@@ -773,3 +773,15 @@ enum front_awaits memcached_slots_settle(struct front_session *front, struct fro
 		memcached_transfer_run(slot);
 	return awaited_by(session);
 }
+
+bool memcached_slots_leave(struct front_session *front)
+{
+	struct memcached_session *session = (struct memcached_session *)front;
+	struct memcached_slot *slot;
+
+	memcached_transfers_give_up_reads(front);
+	while ((slot = memcached_slot_of(front->first)) &&
+	       (slot->front.is_large ? memcached_transfer_leave(slot) : is_due(session)))
+		remove_first(front);
+	return !slot;
+}

@@ -22,4 +22,9 @@ enum front_awaits memcached_slots_send(struct front_session *front, struct front
 enum front_awaits memcached_slots_settle(struct front_session *front, struct front_output *output);
 void memcached_slots_forget(struct front_session *front);
 
+/* Goes on with the writes of a client that has left, and removes the finished slots without a
+ * reply. Returns whether no slot is left.
+ */
+bool memcached_slots_leave(struct front_session *front);
+
 #endif

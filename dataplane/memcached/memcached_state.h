@@ -45,6 +45,8 @@ struct memcached_session {
 	struct memcached_transfer *store;
 	/* This enum memcached_result keeps the last error among the requests of a flush. */
 	uint8_t aside_result;
+	/* A flush_all has begun, and has not asked all partitions yet. */
+	bool is_flushing;
 	/* The current flush_all may have emptied at least one partition. */
 	bool may_have_flushed;
 	/* This enum memcached_result keeps the error of a binary multi-get until its last request.
@@ -54,6 +56,8 @@ struct memcached_session {
 	 * wait.
 	 */
 	uint32_t step;
+	/* This is the delay that the client has given to the current flush_all. */
+	int64_t flush_expiry;
 	int64_t aside_ttl_s;
 	/* This is the progress of a listing of keys. No later command begins while it is open. */
 	struct memcached_listing listing;

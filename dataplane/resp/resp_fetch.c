@@ -133,11 +133,13 @@ uint32_t resp_fetch_size(const struct resp_slot *slot)
 
 void resp_fetch_give_up(struct resp_slot *slot)
 {
-	if (!slot->fetch || slot->next_in_update)
-		return;
-	/* No other slot may join a cancelled fetch. */
-	slot->fetch->version = 0;
-	proxy_transfer_cancel(&slot->fetch->value.parts);
+	if (slot->is_fetching && slot->fetch && !slot->next_in_update) {
+		/* No other slot may join a cancelled fetch. */
+		slot->fetch->version = 0;
+		proxy_transfer_cancel(&slot->fetch->value.parts);
+	} else if (!slot->is_fetching && (slot->fetch || slot->front.request.datagram)) {
+		finish(slot);
+	}
 }
 
 /* Gives the result to one of the fetch's slots. Each gets a copy, except the owning slot, which

@@ -31,8 +31,9 @@ void resp_fetch_ahead(const struct front_session *front);
 /* Returns the bytes allocated for the value that the slot fetches. The slot must have 'is_large'.
  */
 uint32_t resp_fetch_size(const struct resp_slot *slot);
-/* Cancels the fetch of a slot whose client has left, unless other slots share it. The slot must
- * have 'is_large'.
+/* Ends the GET of a client that has left, for which resp_fetch_is_wanted() holds. It cancels a
+ * running fetch unless other slots share it. A slot that waits for a fetch or an update is done
+ * only when that has let it go.
  */
 void resp_fetch_give_up(struct resp_slot *slot);
 /* Frees the slot's fetch of a large value, if it has one. The slot must have 'is_large'. */

@@ -226,10 +226,7 @@ static void drop_first_command(struct front_host *host, struct resp_invalidation
 	invalidation->done_size = 0;
 }
 
-/* Deletes the keys of the declined commands that were copied out of the input. Returns false if it
- * has to wait.
- */
-static bool read_kept(struct resp_session *session)
+bool resp_invalidation_read_kept(struct resp_session *session)
 {
 	struct resp_invalidation *invalidation = session->invalidation;
 
@@ -262,7 +259,7 @@ size_t resp_invalidation_parse(struct resp_session *session, const uint8_t *byte
 {
 	size_t taken;
 
-	if (!read_kept(session))
+	if (!resp_invalidation_read_kept(session))
 		return 0;
 	taken = read_piece(session, bytes, size);
 	session->parser.is_whole = session->invalidation->parser.is_whole;
@@ -276,7 +273,7 @@ bool resp_invalidation_finish(struct resp_session *session)
 {
 	const struct resp_invalidation *invalidation = session->invalidation;
 
-	if (!read_kept(session) || session->front.first)
+	if (!resp_invalidation_read_kept(session) || session->front.first)
 		return false;
 	if (invalidation->is_delete && !invalidation->is_incomplete)
 		session->pending_reply = resp_integer(invalidation->removed_count);

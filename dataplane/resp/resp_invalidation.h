@@ -21,6 +21,10 @@
 void resp_invalidation_begin(struct resp_session *session, struct resp_command *commands,
 			     const struct resp_reply *error, bool is_transaction);
 
+/* Deletes the keys of the declined commands that were copied out of the input. Returns false if it
+ * has to wait. The session must have an 'invalidation'.
+ */
+bool resp_invalidation_read_kept(struct resp_session *session);
 /* Reads more of a declined command from the input, to delete its keys. Returns the bytes consumed,
  * or 0 if it has to wait. It sets 'is_whole' and 'error' of the session's parser. The session must
  * have an 'invalidation'.

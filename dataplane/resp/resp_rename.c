@@ -143,9 +143,7 @@ static struct resp_reply end_phase(const struct front_host *host, struct resp_ba
 {
 	const bool is_null = last.kind == RESP_NULL;
 
-	/* A task has no reply if its client has left. */
-	if (last.kind == RESP_NOTHING)
-		last = resp_failure(PROXY_NOT_APPLIED, 0);
+	assert(last.kind != RESP_NOTHING);
 	if (last.kind == RESP_ERROR)
 		return fail(batch, last);
 	switch ((enum phase)batch->rename.phase) {

@@ -26,15 +26,20 @@ void resp_round_finish_first(struct resp_update *update)
 
 bool resp_round_is_needless(const struct resp_slot *slot)
 {
+	const struct resp_batch *rest = resp_session_of(slot)->batch;
+
 	if (!resp_session_of(slot)->front.has_left)
 		return false;
+	/* The tasks that have no reply slot yet may write this key too. */
+	if (rest && rest->is_split && rest->tasks->action.verb != RESP_EVAL)
+		return resp_tasks_only_reply(slot->batch, slot->tasks);
 	for (const struct front_slot *next = &slot->front; next; next = next->younger) {
 		const struct resp_slot *later = (const struct resp_slot *)next;
 
 		if (next->use != FRONT_USE_READ &&
 		    (next->use != FRONT_USE_QUEUED || later->batch->has_several_keys ||
 		     later->tasks->action.verb != RESP_EVAL))
-			return resp_tasks_only_read(slot);
+			return resp_tasks_only_reply(slot->batch, slot->tasks);
 	}
 	return true;
 }

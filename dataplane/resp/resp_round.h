@@ -131,7 +131,7 @@ static inline bool is_late(const struct resp_update *update)
 void resp_round_finish_first(struct resp_update *update);
 
 /* Whether the slot can be dropped because its client has left. That holds for reads, and for
- * scripts unless a later write of their key queue will take effect.
+ * scripts unless a later write of their key queue may take effect.
  */
 bool resp_round_is_needless(const struct resp_slot *slot);
 

@@ -96,6 +96,10 @@ bool resp_slot_add_next(struct resp_session *session)
 		session->batch = NULL;
 		return true;
 	}
+	if (unlikely(session->front.has_left) && resp_tasks_only_reply(batch, task)) {
+		batch->begun++;
+		return true;
+	}
 	if (!task->next && !batch->is_watching)
 		asked = resp_slot_ask(session, task->key, &task->action,
 				      is_same_command ? FRONT_SAME_COMMAND : FRONT_MAY_QUEUE);
@@ -428,31 +432,41 @@ uint64_t resp_slots_size(const struct front_session *front)
 	return size;
 }
 
-/* A transaction whose other writes have begun frees its locks also after its client has left. */
-static void add_unlocks(struct resp_session *session)
-{
-	while (session->batch && resp_unlock_is_next(session->batch) &&
-	       front_slot_has_room(&session->front, false)) {
-		if (!resp_slot_add_next(session))
-			return;
-	}
-}
+/* ---- after the client has left ---- */
 
-void resp_slots_leave(struct front_session *front)
+static void give_up_reads(const struct front_session *front)
 {
-	while (front->first && ((struct resp_slot *)front->first)->is_done)
-		remove_first(front);
-	add_unlocks((struct resp_session *)front);
 	for (struct front_slot *next = front->first; next; next = next->next) {
 		struct resp_slot *slot = (struct resp_slot *)next;
 
-		if (slot->is_done)
-			continue;
-		if (next->is_large)
+		if (resp_fetch_is_wanted(slot))
 			resp_fetch_give_up(slot);
-		if (next->use != FRONT_USE_NONE && !next->is_waiting && !next->request.datagram)
+		if (!slot->is_done && next->use != FRONT_USE_NONE && !next->is_waiting &&
+		    !next->request.datagram)
 			resp_update_note_closed(slot);
 	}
+}
+
+/* Whether the slot runs a WAIT, or a scan that is no flush. No slot follows such a one. */
+static bool only_lists(const struct front_session *front, const struct resp_slot *slot)
+{
+	return slot->kind == RESP_SLOT_WAIT || (slot->kind == RESP_SLOT_SCAN && front->is_listing);
+}
+
+bool resp_slots_leave(struct front_session *front)
+{
+	struct resp_session *session = (struct resp_session *)front;
+	struct resp_slot *slot;
+
+	give_up_reads(front);
+	while ((slot = (struct resp_slot *)front->first) && !only_lists(front, slot)) {
+		if (!slot->is_done && (resp_fetch_is_wanted(slot) || !go_on(session, slot, NULL)))
+			return false;
+		if (slot->kind == RESP_SLOT_PART && !slot->batch->is_renaming)
+			resp_tasks_drop_replies(front->host, slot->tasks);
+		remove_first(front);
+	}
+	return true;
 }
 
 void resp_slots_forget(struct front_session *front)

@@ -21,7 +21,7 @@ enum front_asked resp_slot_ask(struct resp_session *session, struct resp_word ke
 			       const struct resp_action *action, uint32_t permits);
 
 /* Adds the next reply slot for the tasks of 'session->batch', and clears that pointer after the
- * last slot. Returns false if it has to wait.
+ * last slot. It skips the reads of a client that has left. Returns false if it has to wait.
  */
 bool resp_slot_add_next(struct resp_session *session);
 
@@ -44,7 +44,7 @@ enum front_awaits resp_slots_settle(struct front_session *front, struct front_ou
 /* These do the slots' part of moved(), held_size() and leave() of struct front_dialect. */
 void resp_slot_moved(struct front_slot *front);
 uint64_t resp_slots_size(const struct front_session *front);
-void resp_slots_leave(struct front_session *front);
+bool resp_slots_leave(struct front_session *front);
 
 /* Removes all reply slots of a session that ends. */
 void resp_slots_forget(struct front_session *front);

@@ -15,6 +15,15 @@ bool resp_tasks_only_read(const struct resp_slot *slot)
 	return !slot->batch || !slot->batch->is_watching;
 }
 
+bool resp_tasks_only_reply(const struct resp_batch *batch, const struct resp_task *first)
+{
+	for (const struct resp_task *task = first; task; task = task->next) {
+		if (!resp_action_is_read(&task->action))
+			return false;
+	}
+	return !batch || !batch->is_renaming;
+}
+
 enum front_write resp_tasks_intent(const struct resp_slot *slot)
 {
 	enum front_write write = FRONT_WRITE_DEPENDS;

@@ -28,6 +28,11 @@ void resp_tasks_go_unanswered(struct resp_slot *slot, uint8_t outcome);
  */
 void resp_tasks_lack_memory(struct resp_slot *slot);
 
+/* Whether the tasks on one key, which begin with 'first', serve only their replies. That holds for
+ * all reads but those of RENAME. 'batch' may be NULL.
+ */
+bool resp_tasks_only_reply(const struct resp_batch *batch, const struct resp_task *first);
+
 /* Frees the replies of the tasks on one key, which begin with 'first'. */
 void resp_tasks_drop_replies(struct front_host *host, struct resp_task *first);
 
