@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Creates and updates this node's gossip record. An update copies the record, changes some fields, and gives the copy to gossip. */
+#include <string.h>
+
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_config.h"
 #include "controlplane/cluster/cluster_moves.h"
@@ -54,6 +56,15 @@ void cluster_announce_balance(struct cluster *cluster, const struct node_balance
 		return;
 	self = *gossip_self(cluster->gossip);
 	self.balance = *balance;
+	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+}
+
+void cluster_announce_endpoints(struct cluster *cluster, const struct client_endpoint *endpoints)
+{
+	struct node self = *gossip_self(cluster->gossip);
+
+	memcpy(self.endpoints, endpoints, sizeof(self.endpoints));
+	cluster_outdate_routes(cluster);
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }
 

@@ -115,6 +115,8 @@ static void act(struct cluster *cluster, const struct gossip_action *action)
 			table_node_hear_end(cluster_table_node(cluster), cluster_now(cluster),
 					    action->id);
 		break;
+	case GOSSIP_ENDPOINTS_CHANGED:
+		break;
 	case GOSSIP_MEMBER_RESTARTED:
 		log_restart(cluster, action);
 		cluster_tell_instance_ended(cluster);

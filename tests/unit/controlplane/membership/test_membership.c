@@ -537,6 +537,20 @@ static void test_this_node_refutes_what_is_said_of_it(void)
 
 /* A node restarted with incarnation 1 must be believed at once, whatever its old life counted to.
  */
+static void test_a_new_endpoint_is_reported(void)
+{
+	struct node node = node_of(2, 10, 1, 3);
+
+	begin();
+	hear(2, 10, 1, 1);
+	hear(2, 10, 1, 2);
+	CU_ASSERT_PTR_NULL(action(MEMBERSHIP_ENDPOINTS_CHANGED));
+	node.endpoints[CLIENT_WITH_TLS] = (struct client_endpoint){ .host = "b.test", .port = 1 };
+	hear_node(&node);
+	CU_ASSERT_PTR_NOT_NULL(action(MEMBERSHIP_ENDPOINTS_CHANGED));
+	end();
+}
+
 static void test_a_restarted_node_is_believed(void)
 {
 	begin();
@@ -1017,6 +1031,7 @@ int main(void)
 		UNIT_TEST(test_a_higher_incarnation_refutes),
 		UNIT_TEST(test_who_was_back_for_others_and_died_again_is_dead_since_then),
 		UNIT_TEST(test_this_node_refutes_what_is_said_of_it),
+		UNIT_TEST(test_a_new_endpoint_is_reported),
 		UNIT_TEST(test_a_restarted_node_is_believed),
 		UNIT_TEST(test_a_node_outbids_its_earlier_life),
 		UNIT_TEST(test_two_nodes_of_one_name_are_a_conflict),
