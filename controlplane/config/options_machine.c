@@ -263,6 +263,12 @@ static bool find_ipv6_address(const struct machine *machine, struct option_addre
 	return find_address(machine->interfaces, AF_INET6, wanted);
 }
 
+/* Whether the operator has named the interface of the data port. */
+static bool has_device(const struct options *options)
+{
+	return options_use_interface(options) && options->port_device[0];
+}
+
 /* Writes the interface that `auto` stands for into data.address. */
 static bool choose_interface(struct options *options, const struct machine *machine, FILE *errors)
 {
@@ -270,7 +276,7 @@ static bool choose_interface(struct options *options, const struct machine *mach
 	struct candidates found = { 0 };
 	struct option_address source;
 
-	if (options_use_interface(options) && options->port_device[0])
+	if (has_device(options))
 		add_candidate(&found, options->port_device);
 	else
 		find_default_routes(machine->interfaces, machine->routes, &ipv4_format, &found);
@@ -357,7 +363,7 @@ static int look_up_in_time(const char *name, struct node_address *addresses, uin
 	return count;
 }
 
-struct own_entry {
+struct entry_search {
 	/* This counts the entries that stand for this host. The next two fields are of the last. */
 	uint32_t count;
 	const char *name;
@@ -369,7 +375,7 @@ struct own_entry {
 };
 
 /* Debian lets a host's own name stand for 127.0.1.1, which tells the entry but not the address. */
-static void match_entry(struct own_entry *own, const struct machine *machine, const char *name,
+static void match_entry(struct entry_search *own, const struct machine *machine, const char *name,
 			const struct node_address *addresses, int count)
 {
 	bool is_own = name && strcasecmp(name, machine->host_name) == 0;
@@ -393,21 +399,36 @@ static void match_entry(struct own_entry *own, const struct machine *machine, co
 }
 
 static struct own_entry find_own_entry(const struct option_endpoints *join,
+				       const struct name_answer *answers,
 				       const struct machine *machine)
 {
+	struct entry_search search = { 0 };
+	struct option_address chosen = { 0 };
 	struct own_entry own = { 0 };
 
-	for (uint32_t i = 0; i < join->count; i++)
-		match_entry(&own, machine, NULL, &join->items[i], 1);
+	for (uint32_t i = 0; i < join->count - join->resolved_count; i++)
+		match_entry(&search, machine, NULL, &join->items[i], 1);
 	for (uint32_t i = 0; i < join->host_count; i++) {
-		struct node_address found[OPTION_ENDPOINT_COUNT_MAX];
-		const char *name = join->hosts[i].name;
-		const int count = machine->look_up(name, found, LOOKUPS_MS / join->host_count);
-
-		own.has_unknown_name |= count <= 0;
-		match_entry(&own, machine, name, found, count);
+		search.has_unknown_name |= answers[i].count <= 0;
+		match_entry(&search, machine, join->hosts[i].name, answers[i].addresses,
+			    answers[i].count);
 	}
+	if (search.count == 1 && search.name)
+		snprintf(own.name, sizeof(own.name), "%s", search.name);
+	chosen.host = node_address_is_none(&search.listed) ? search.routed : search.listed;
+	if (search.count <= 1 &&
+	    find_address(machine->interfaces, node_address_family(&chosen.host), &chosen))
+		own.address = chosen;
+	own.is_name_final = !search.has_unknown_name || search.count > 0;
+	own.is_address_final = !search.has_unknown_name || !node_address_is_none(&search.listed);
 	return own;
+}
+
+/* Whether the entry has an address that the data port can use. */
+static bool has_usable_address(const struct options *options, const struct own_entry *own)
+{
+	return !node_address_is_none(&own->address.host) &&
+	       (!has_device(options) || strcmp(options->port_device, own->address.interface) == 0);
 }
 
 /* Applies data.address_from_join. An address, a device or an announced host that is set stays.
@@ -416,31 +437,68 @@ static struct own_entry find_own_entry(const struct option_endpoints *join,
 static void follow_join(struct options *options, const struct machine *machine)
 {
 	const struct option_endpoints *join = &options->cluster_join;
-	struct option_address *address = &options->data_address, chosen = { 0 };
+	struct option_address *address = &options->data_address;
 	const bool is_auto = node_address_is_none(&address->host) && !address->interface[0];
+	struct name_answer answers[OPTION_ENDPOINT_COUNT_MAX];
 	struct own_entry own;
-	bool is_found;
 
 	if (!options->data_follows_join || join->count + join->host_count == 0 ||
 	    (!is_auto && options->resp_cluster_advertise[0]))
 		return;
-	own = find_own_entry(join, machine);
-	if (own.count == 1 && own.name && !options->resp_cluster_advertise[0])
+	for (uint32_t i = 0; i < join->host_count; i++)
+		answers[i].count = machine->look_up(join->hosts[i].name, answers[i].addresses,
+						    LOOKUPS_MS / join->host_count);
+	own = find_own_entry(join, answers, machine);
+	if (!options->resp_cluster_advertise[0])
 		snprintf(options->resp_cluster_advertise, OPTION_TEXT_SIZE, "%s", own.name);
-	chosen.host = node_address_is_none(&own.listed) ? own.routed : own.listed;
-	is_found = own.count <= 1 &&
-		   find_address(machine->interfaces, node_address_family(&chosen.host), &chosen);
-	if ((is_auto && !is_found) || (own.count == 0 && own.has_unknown_name))
+	if (is_auto && has_usable_address(options, &own))
+		*address = own.address;
+	options->is_address_guessed = is_auto && !own.is_address_final && !has_device(options);
+	options->seeks_own_entry = options->is_address_guessed || !own.is_name_final;
+	if ((is_auto && node_address_is_none(&own.address.host)) || !own.is_name_final)
 		options_note_doubt(options, "data.address",
-				   "cluster.join does not tell this host's address, so clients may "
-				   "get a wrong one: "
-				   "check that list and DNS and restart, or set data.address and "
-				   "resp.cluster_advertise");
-	if (!is_auto || !is_found)
-		return;
-	if (!options_use_interface(options) || !options->port_device[0] ||
-	    strcmp(options->port_device, chosen.interface) == 0)
-		*address = chosen;
+				   options->seeks_own_entry
+					   ? "cluster.join does not tell this host's address yet, "
+					     "so clients may get a wrong one while the node keeps "
+					     "asking: check that list and DNS, or set data.address "
+					     "and resp.cluster_advertise"
+					   : "cluster.join does not tell this host's address, so "
+					     "clients may get a wrong one: check that list and DNS "
+					     "and restart, or set data.address and "
+					     "resp.cluster_advertise");
+}
+
+struct own_entry options_find_own_entry(const struct option_endpoints *join,
+					const struct name_answer *answers)
+{
+	char host_name[HOST_NAME_MAX + 1] = "";
+	struct machine machine = { .host_name = host_name, .source_for = ask_for_source };
+	struct ifaddrs *interfaces;
+	struct own_entry own;
+
+	if (gethostname(host_name, sizeof(host_name)) != 0 || getifaddrs(&interfaces) != 0)
+		return (struct own_entry){ 0 };
+	machine.interfaces = interfaces;
+	own = find_own_entry(join, answers, &machine);
+	freeifaddrs(interfaces);
+	return own;
+}
+
+bool options_take_own_entry(struct options *options, const struct own_entry *own)
+{
+	const bool is_wrong =
+		options->is_address_guessed && own->is_address_final &&
+		!node_address_is_none(&own->address.host) &&
+		!node_address_same_host(&own->address.host, &options->data_address.host);
+
+	/* options_check() has found no mistake, and a valid host adds none. */
+	if (!options->resp_cluster_advertise[0] && client_host_is_valid(own->name)) {
+		snprintf(options->resp_cluster_advertise, OPTION_TEXT_SIZE, "%s", own->name);
+		options_advertise(options, stderr);
+	}
+	options->is_address_guessed &= !own->is_address_final;
+	options->seeks_own_entry = options->is_address_guessed || !own->is_name_final;
+	return is_wrong;
 }
 
 uint32_t options_resolve_on(struct options *options, const struct machine *machine, FILE *errors)

@@ -33,4 +33,35 @@ uint32_t options_resolve_on(struct options *options, const struct machine *machi
 /* The same on the machine that this process runs on. */
 uint32_t options_resolve(struct options *options, FILE *errors);
 
+/* ---- this host's entry of cluster.join ---- */
+
+/* The answer to the lookup of one name. 'count' is at most 0 if the lookup has failed. */
+struct name_answer {
+	int count;
+	struct node_address addresses[OPTION_ENDPOINT_COUNT_MAX];
+};
+
+/* What cluster.join tells about this host. */
+struct own_entry {
+	/* This is the host's only entry if that is a name, and otherwise empty. */
+	char name[OPTION_HOST_SIZE];
+	/* This is what `data.address: auto` stands for. Its host is none if the list does not tell. */
+	struct option_address address;
+	/* The names that have not resolved cannot change the host's name, or its address. */
+	bool is_name_final;
+	bool is_address_final;
+};
+
+/* Finds this host in 'join'. 'answers' has one element for each name. Any thread may call it, and
+ * it can wait for a driver.
+ */
+struct own_entry options_find_own_entry(const struct option_endpoints *join,
+					const struct name_answer *answers);
+
+/* Takes over an entry that was found after options_resolve(), and clears 'seeks_own_entry' once no
+ * further lookup can change it. The name becomes the default of resp.cluster_advertise. Returns
+ * true if data.address was guessed wrongly, which only a new start can correct.
+ */
+bool options_take_own_entry(struct options *options, const struct own_entry *own);
+
 #endif

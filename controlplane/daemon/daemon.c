@@ -104,10 +104,12 @@ static void await_first_seed(const struct daemon *daemon)
 static void plan_next_instance(const struct daemon *daemon)
 {
 	struct process *process = daemon->process;
+	bool yields;
 
 	process->starts_anew = true;
 	process->partitions_found = cluster_partitions_found(daemon->cluster);
-	if (process->partitions_found == 0 || cluster_has_other_seeds(daemon->cluster))
+	yields = process->partitions_found == 0 && node_address_is_none(&process->address_found);
+	if (yields || cluster_has_other_seeds(daemon->cluster))
 		cluster_format_seeds(daemon->cluster, process->rejoin);
 }
 
@@ -131,7 +133,8 @@ static void serve(struct daemon *daemon)
 	else
 		service_manager_tell(&daemon->manager, "STOPPING=1\nSTATUS=stopping");
 	log_info(daemon->log, "node", "stopping", "signal=%s", signal ? strsignal(signal) : "none");
-	if (signal)
+	/* A node that changes its address may be a member, so it stops as it does after a signal. */
+	if (signal || !node_address_is_none(&daemon->process->address_found))
 		node_stop_hand_over(&stop);
 	/* The kernel closes the sockets of all queues in turn, and waits for a grace period for each. */
 	control_loop_guard_stop(STOP_S_MAX + daemon->options->data_workers / 8);
@@ -170,10 +173,27 @@ static uint32_t prepare(struct daemon *daemon)
 	return mistakes;
 }
 
+/* Looks the names of cluster.join up. Returns false if they tell another data.address than the node
+ * has guessed. It then starts anew, unless a signal has come.
+ */
+static bool look_names_up(struct daemon *daemon)
+{
+	struct process *process = daemon->process;
+
+	if (start_guard_enter(&daemon->guard, "cluster"))
+		process->address_found = seed_lookup_first(daemon->options, daemon->log);
+	if (node_address_is_none(&process->address_found))
+		return true;
+	process->starts_anew = daemon->starts_anew = start_guard_end(&daemon->guard) == 0;
+	return false;
+}
+
 static enum exit_code run(struct daemon *daemon)
 {
 	size_t started;
 
+	if (!look_names_up(daemon))
+		return EXIT_STOPPED;
 	if (prepare(daemon) > 0)
 		return EXIT_CANNOT_START;
 	started = start_modules(daemon);

@@ -31,6 +31,7 @@ struct process {
 	bool starts_anew;
 	char rejoin[CLUSTER_SEEDS_TEXT_SIZE]; /* its cluster.join; "" = the same */
 	uint32_t partitions_found;            /* the number that the cluster has; 0 = unknown */
+	struct node_address address_found;    /* its data.address; none = the same */
 };
 
 /* Starts the node, runs it until it is told to stop or its cluster ends it, and stops it. */

@@ -173,17 +173,22 @@ static void pass_on_own_entry(const struct options *options)
 }
 
 /* In the same process, so that it needs nobody who starts it. The next life cannot create a cluster, or takes no other number of
- * partitions, so this does not repeat. DPDK has changed the CPUs of this thread, and leaves descriptors open.
+ * partitions, or is given its address, so this does not repeat. DPDK has changed the CPUs of this thread, and leaves descriptors open.
  */
 static enum exit_code start_anew(const struct process *process, char **argv, const cpu_set_t *cpus)
 {
 	char path[PATH_MAX] = "", join[CLUSTER_SEEDS_TEXT_SIZE + 32];
 	char bootstrap[] = "--set=cluster.bootstrap=off", expect[] = "--set=cluster.expect=none";
-	char *const added[] = { bootstrap, expect, join };
-	size_t added_count = process->rejoin[0] ? sizeof(added) / sizeof(*added) : 0;
-	char **words = add_options(&process->line, argv, added, added_count);
-	char partitions[16];
+	char host[NODE_ADDRESS_TEXT_SIZE], address[NODE_ADDRESS_TEXT_SIZE + 32], partitions[16];
+	char *added[4] = { bootstrap, expect, join }, **words;
+	size_t added_count = process->rejoin[0] ? 3 : 0;
 
+	if (!node_address_is_none(&process->address_found)) {
+		snprintf(address, sizeof(address), "--set=data.address=%s",
+			 node_address_format_host(&process->address_found, host));
+		added[added_count++] = address;
+	}
+	words = add_options(&process->line, argv, added, added_count);
 	snprintf(partitions, sizeof(partitions), "%u", process->partitions_found);
 	if (process->partitions_found != 0)
 		setenv(OPTION_PARTITIONS_VARIABLE, partitions, 1);

@@ -218,7 +218,6 @@ static int start_cluster(struct daemon *daemon, char *error)
 	};
 	int result;
 
-	seed_lookup_first(daemon->options, daemon->log);
 	result = cluster_config_make(&config, daemon->options, &daemon->process->world, error,
 				     ERROR_SIZE);
 	config.self.datagram_size_max = dataplane_datagram_size_max(daemon->dataplane);
@@ -231,11 +230,29 @@ static int start_cluster(struct daemon *daemon, char *error)
 	return result;
 }
 
+static void end_for_address(void *context, struct node_address address)
+{
+	struct daemon *daemon = context;
+
+	if (daemon->is_stopping)
+		return;
+	daemon->process->address_found = address;
+	daemon->exit_code = EXIT_STOPPED;
+	daemon->starts_anew = true;
+	control_loop_end(daemon->loop);
+}
+
 static int start_names(struct daemon *daemon, char *error)
 {
+	const struct seed_lookup_options options = { .options = daemon->options,
+						     .base = control_loop_base(daemon->loop),
+						     .cluster = daemon->cluster,
+						     .log = daemon->log,
+						     .start_anew = end_for_address,
+						     .context = daemon };
+
 	snprintf(error, ERROR_SIZE, "out of memory");
-	return seed_lookup_start(&daemon->names, daemon->options, control_loop_base(daemon->loop),
-				 daemon->cluster, daemon->log);
+	return seed_lookup_start(&daemon->names, &options);
 }
 
 static void stop_names(struct daemon *daemon)

@@ -616,6 +616,36 @@ static void a_node_takes_its_own_entry_of_the_list(void)
 	PRINTS(&f, "address: 10.0.7.0/32", "cluster_advertise: pod-0");
 }
 
+static void an_entry_that_does_not_resolve_is_sought_again(void)
+{
+	struct own_entry own = { .name = "late", .address.host = node_address_ipv4(0x0a000701, 0) };
+	struct fixture f;
+
+	FOLLOW(&f, "unknown:1,at-10.0.7.1:1");
+	CU_ASSERT_FALSE(f.options.seeks_own_entry);
+	free(f.errors);
+	FOLLOW(&f, "at-192.168.1.6:1");
+	CU_ASSERT_FALSE(f.options.seeks_own_entry);
+	free(f.errors);
+
+	FOLLOW(&f, "late:1,at-192.168.1.6:1", "resp.cluster_listen=7379");
+	CU_ASSERT(!options_take_own_entry(&f.options, &(struct own_entry){ 0 }) &&
+		  f.options.seeks_own_entry);
+	own.is_name_final = true;
+	CU_ASSERT(!options_take_own_entry(&f.options, &own) && f.options.seeks_own_entry);
+	CU_ASSERT_STRING_EQUAL(f.options.resp_cluster_endpoints[CLIENT_IN_CLEAR].host, "late");
+	own.is_address_final = true;
+	CU_ASSERT(options_take_own_entry(&f.options, &own) && !f.options.seeks_own_entry);
+	free(f.errors);
+
+	FOLLOW(&f, "late:1", "data.address=net1");
+	CU_ASSERT(f.options.seeks_own_entry && !options_take_own_entry(&f.options, &own));
+	PRINTS(&f, "address: 192.168.1.5/24", "cluster_advertise: late");
+	FOLLOW(&f, "late:1", "resp.cluster_advertise=outer");
+	CU_ASSERT(f.options.seeks_own_entry && options_take_own_entry(&f.options, &own));
+	PRINTS(&f, "cluster_advertise: outer");
+}
+
 static void an_address_of_the_host_needs_no_prefix(void)
 {
 	struct fixture f;
@@ -751,6 +781,7 @@ int main(void)
 		UNIT_TEST(every_option_has_a_variable_of_its_own),
 		UNIT_TEST(auto_is_the_address_of_the_default_route),
 		UNIT_TEST(a_node_takes_its_own_entry_of_the_list),
+		UNIT_TEST(an_entry_that_does_not_resolve_is_sought_again),
 		UNIT_TEST(an_address_of_the_host_needs_no_prefix),
 		UNIT_TEST(an_interface_without_ipv4_gives_its_ipv6_address),
 		UNIT_TEST(a_star_has_the_family_of_the_data_address),
