@@ -38,6 +38,9 @@ struct bound_socket {
 	int fd;
 	struct option_door door;
 	const struct option_listener *listener;
+	bool is_listening;
+	/* listen() has failed, and the log has said so. */
+	bool has_failed;
 };
 
 struct front_daemon {
@@ -45,7 +48,6 @@ struct front_daemon {
 	struct front_node *node;
 	uint32_t socket_count;
 	struct bound_socket sockets[OPTION_FRONT_DOORS * OPTION_LISTENERS_MAX];
-	bool is_listening;
 	struct refusal_log refusals[FRONT_DIALECTS][FRONT_REFUSAL_KINDS];
 	struct refusal_watch watch;
 	uint64_t watched[FRONT_DIALECTS][FRONT_REFUSAL_KINDS]
@@ -135,7 +137,7 @@ static int open_socket(struct front_daemon *daemon, struct option_door door,
 	if (fd >= 0 && (is_path ? bind_path(fd, listener->path, mode)
 				: bind_endpoint(fd, &listener->endpoint, door.listeners)) == 0) {
 		daemon->sockets[daemon->socket_count++] =
-			(struct bound_socket){ fd, door, listener };
+			(struct bound_socket){ .fd = fd, .door = door, .listener = listener };
 		return 0;
 	}
 	result = -errno;
@@ -398,48 +400,58 @@ struct node_refusals front_daemon_refusals(const struct front_daemon *daemon)
 
 /* ---- when ---- */
 
-static void start_listening(struct front_daemon *daemon)
+/* Another process may have begun to listen at the address since it was bound. That may pass, so the
+ * caller tries again.
+ */
+static void start_listening(const struct front_daemon *daemon, struct bound_socket *bound)
 {
+	const uint32_t dialect = bound->door.is_cluster ? DIALECT_RESP_CLUSTER
+				 : bound->door.is_resp  ? DIALECT_RESP
+							: DIALECT_MEMCACHED;
+	const char *module = daemon->node->dialects[dialect]->name;
 	char text[OPTION_PATH_SIZE];
+	const char *name = describe(bound->listener, text);
+	int result = listen(bound->fd, BACKLOG) == 0 ? 0 : -errno;
 
-	for (uint32_t i = 0; i < daemon->socket_count; i++) {
-		const struct bound_socket *bound = &daemon->sockets[i];
-		uint32_t dialect = bound->door.is_cluster ? DIALECT_RESP_CLUSTER
-				   : bound->door.is_resp  ? DIALECT_RESP
-							  : DIALECT_MEMCACHED;
-		const char *module = daemon->node->dialects[dialect]->name;
-		const char *name = describe(bound->listener, text);
-		int result = listen(bound->fd, BACKLOG) == 0 ? 0 : -errno;
+	bound->is_listening = result == 0;
+	if (bound->is_listening)
+		result = dataplane_front_listen(daemon->node, bound->fd, dialect,
+						bound->door.is_tls);
+	if (result == 0)
+		log_info(daemon->options.log, module, "clients can connect", "address=%s%s", name,
+			 bound->door.is_tls ? " tls=yes" : "");
+	else if (bound->is_listening || !bound->has_failed)
+		log_error(daemon->options.log, module,
+			  bound->is_listening
+				  ? "cannot listen: restart the node"
+				  : "cannot listen, and keeps trying: stop the process that uses "
+				    "the address, or restart the node with another one",
+			  "option=%s address=%s reason=\"%s\"", bound->door.key, name,
+			  strerror(-result));
+	bound->has_failed = result != 0;
+}
 
-		if (result == 0)
-			result = dataplane_front_listen(daemon->node, bound->fd, dialect,
-							bound->door.is_tls);
-		if (result == 0)
-			log_info(daemon->options.log, module, "clients can connect", "address=%s%s",
-				 name, bound->door.is_tls ? " tls=yes" : "");
-		else
-			log_error(daemon->options.log, module,
-				  "cannot listen: restart the node with another address",
-				  "option=%s address=%s reason=\"%s\"", bound->door.key, name,
-				  strerror(-result));
-	}
+/* Until the workers know the item clock, they would convert a client's dates wrongly. */
+static bool is_ready_for_clients(const struct cluster *cluster)
+{
+	return cluster_phase(cluster) == CLUSTER_MEMBER &&
+	       (item_clock_is_trusted(cluster_clock(cluster)) ||
+		cluster_sends_clients_away(cluster));
 }
 
 void front_daemon_look(struct front_daemon *daemon)
 {
-	for (uint32_t dialect = 0; daemon && dialect < FRONT_DIALECTS; dialect++) {
+	if (!daemon)
+		return;
+	for (uint32_t dialect = 0; dialect < FRONT_DIALECTS; dialect++) {
 		log_refusals(daemon, dialect);
 		watch_refusals(daemon, dialect);
 	}
-	if (!daemon || daemon->is_listening ||
-	    cluster_phase(daemon->options.cluster) != CLUSTER_MEMBER)
-		return;
-	/* Until the workers know the item clock, they would convert a client's dates wrongly. */
-	if (!item_clock_is_trusted(cluster_clock(daemon->options.cluster)) &&
-	    !cluster_sends_clients_away(daemon->options.cluster))
-		return;
-	daemon->is_listening = true;
-	start_listening(daemon);
+	for (uint32_t i = 0; i < daemon->socket_count; i++) {
+		if (!daemon->sockets[i].is_listening &&
+		    is_ready_for_clients(daemon->options.cluster))
+			start_listening(daemon, &daemon->sockets[i]);
+	}
 }
 
 /* ---- counters ---- */

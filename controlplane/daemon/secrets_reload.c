@@ -305,8 +305,10 @@ static void on_hangup(evutil_socket_t signal, short events, void *context)
 	(void)signal;
 	(void)events;
 	log_info(reload->log, "secrets", "SIGHUP: reading keys and token again");
-	for (enum secret_kind kind = 0; kind < SECRET_KINDS; kind++)
+	for (enum secret_kind kind = 0; kind < SECRET_KINDS; kind++) {
 		reload->wanted[kind] = SECRET_ORDERED;
+		reload->looks[kind] = 0;
+	}
 	begin_reading(reload);
 }
 
@@ -352,9 +354,11 @@ static bool is_worth_another_try(const struct secrets_reload *reload, enum secre
 
 	if (kind == SECRET_TLS && reload->tls_begin_s != 0)
 		return now_s_of(reload) >= reload->tls_begin_s;
-	return reload->problems[kind][0] &&
-	       (looks < FIRST_LOOKS ||
-		(looks % LOOKS_BETWEEN_TRIES == 0 && !reload->has_hung[kind]));
+	if (!reload->problems[kind][0])
+		return false;
+	/* Each reading that hangs leaves a thread behind, so the pauses between those double. */
+	return looks < FIRST_LOOKS || (reload->has_hung[kind] ? (looks & (looks - 1)) == 0
+							      : looks % LOOKS_BETWEEN_TRIES == 0);
 }
 
 void secrets_reload_look(struct secrets_reload *reload)

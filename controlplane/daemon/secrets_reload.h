@@ -52,7 +52,7 @@ struct secrets_reload {
 	enum secret_cause reading[SECRET_KINDS];
 	struct event *timer;
 	char problems[SECRET_KINDS][CLUSTER_ERROR_SIZE]; /* why the last reading failed; or "" */
-	uint32_t looks[SECRET_KINDS]; /* since the files of that kind have changed */
+	uint32_t looks[SECRET_KINDS]; /* since the files of that kind have changed, or SIGHUP */
 	bool has_hung[SECRET_KINDS];  /* the last reading; each such one leaves a thread behind */
 	int64_t tls_begin_s; /* when the certificate that was too early becomes valid; or 0 */
 };
