@@ -236,8 +236,10 @@ static __rte_noinline void look_around(struct front *front)
 	front_stall_look(front);
 	if (front->core->route->is_long_fenced)
 		send_away(front);
-	if (front->core->now_ms >= front->counted_ms + FRONT_CENSUS_MS)
+	if (front->core->now_ms >= front->counted_ms + FRONT_CENSUS_MS) {
 		take_census(front);
+		front_ring_renew(front->ring);
+	}
 }
 
 static uint32_t turn(void *context)

@@ -15,16 +15,26 @@
 
 struct front_ring {
 	struct io_uring ring;
-	/* The ring has entries that the kernel did not take, so it must never be entered again. */
+	bool is_open;
+	/* The ring has entries that the kernel did not take, so it is not used until it is renewed.
+	 */
 	bool has_failed;
 };
+
+static bool reopen(struct front_ring *ring)
+{
+	if (ring->is_open)
+		io_uring_queue_exit(&ring->ring);
+	ring->is_open = io_uring_queue_init(FRONT_RING_CALLS_MAX, &ring->ring,
+					    IORING_SETUP_SUBMIT_ALL) == 0;
+	return ring->is_open;
+}
 
 struct front_ring *front_ring_create(void)
 {
 	struct front_ring *ring = calloc(1, sizeof(*ring));
 
-	if (ring &&
-	    io_uring_queue_init(FRONT_RING_CALLS_MAX, &ring->ring, IORING_SETUP_SUBMIT_ALL) == 0)
+	if (ring && reopen(ring))
 		return ring;
 	free(ring);
 	return NULL;
@@ -32,9 +42,15 @@ struct front_ring *front_ring_create(void)
 
 void front_ring_destroy(struct front_ring *ring)
 {
-	if (ring)
+	if (ring && ring->is_open)
 		io_uring_queue_exit(&ring->ring);
 	free(ring);
+}
+
+void front_ring_renew(struct front_ring *ring)
+{
+	if (ring && !front_ring_works(ring))
+		__atomic_store_n(&ring->has_failed, !reopen(ring), __ATOMIC_RELAXED);
 }
 
 bool front_ring_works(const struct front_ring *ring)

@@ -34,9 +34,15 @@ void front_ring_destroy(struct front_ring *ring);
 bool front_ring_works(const struct front_ring *ring);
 
 /* Does one send() for each of 'calls' if 'sends' is set, and otherwise one recv(). If io_uring
- * fails, plain system calls take its place for good. They are also used if 'ring' is NULL.
+ * fails, plain system calls take its place until front_ring_renew(). They are also used if
+ * 'ring' is NULL.
  */
 void front_ring_run(struct front_ring *ring, struct front_ring_call *calls, uint32_t count,
 		    bool sends);
+
+/* Replaces a ring whose submission has failed, because the cause may be a passing lack of memory.
+ * Accepts NULL.
+ */
+void front_ring_renew(struct front_ring *ring);
 
 #endif
