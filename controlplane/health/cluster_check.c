@@ -450,6 +450,7 @@ uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *pr
 		cluster_check_shares,
 		cluster_check_copies,
 		cluster_check_stops,
+		cluster_check_snapshots,
 		cluster_check_clocks,
 		cluster_check_losses,
 		cluster_check_outcomes,

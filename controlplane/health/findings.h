@@ -105,6 +105,11 @@ void cluster_advise_failover(struct findings *findings);
 /* Advises about a member whose items or copies the others could not take if it were stopped. */
 void cluster_check_stops(struct findings *findings);
 
+/* --- check_snapshots.c --- */
+
+/* Gives notice of the first member whose snapshot lacks partitions that the member owns. */
+void cluster_check_snapshots(struct findings *findings);
+
 /* --- check_losses.c --- */
 
 /* Reports members that lost items when they were stopped, and partitions that were recovered without all their items. */

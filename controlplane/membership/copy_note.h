@@ -32,7 +32,8 @@ enum copy_note_kind {
 	COPY_NOTE_ABSTAINED = 16, /* reaches neither it nor the asker on the data network */
 	COPY_NOTE_STATUS = 17,    /* owner, in answer to WANT: obstacle */
 	/* owner, to the target of a move: ask for the next epoch. A backup also gets the entry's epoch
-	 * and change, and in 'items' the milliseconds until the owner's next save.
+	 * and change, in 'items' the milliseconds until the owner's next save, and in 'version' the
+	 * result of recovery_newest_save(), which release 0.6.0 leaves 0.
 	 */
 	COPY_NOTE_BID = 18,
 	COPY_NOTE_PROMISED = 19, /* migration target: a majority has promised it */

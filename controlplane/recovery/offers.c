@@ -65,6 +65,36 @@ bool recovery_offers_items(const struct cluster *cluster, uint32_t partition)
 	return has_items(recovery_of(cluster)->offers.ranks[partition]);
 }
 
+uint64_t recovery_newest_save(const struct cluster *cluster, uint32_t partition)
+{
+	const struct recovery_offers *offers = &recovery_of(cluster)->offers;
+
+	return MAX(offers->ranks[partition], offers->heard_ranks[partition]);
+}
+
+void recovery_hear_of_save(struct cluster *cluster, uint32_t partition, uint64_t rank)
+{
+	uint64_t *heard = &recovery_of(cluster)->offers.heard_ranks[partition];
+
+	*heard = MAX(*heard, rank);
+}
+
+bool recovery_has_newest_save(const struct cluster *cluster, uint32_t partition)
+{
+	const uint64_t rank = recovery_of(cluster)->offers.ranks[partition];
+
+	return rank != 0 && rank == recovery_newest_save(cluster, partition);
+}
+
+void recovery_announce_filed(struct cluster *cluster, uint32_t count)
+{
+	const struct node_health health = cluster_self(cluster)->health;
+
+	recovery_of(cluster)->filed_count = count;
+	if (!health.counts_filed || health.filed_count != count)
+		recovery_announce_health(cluster, &health);
+}
+
 void recovery_recall_saved_table(struct cluster *cluster)
 {
 	struct recovery_offers *offers = &recovery_of(cluster)->offers;
@@ -476,6 +506,8 @@ void recovery_announce_health(struct cluster *cluster, const struct node_health 
 	self.health.settings = configured->settings;
 	self.health.traits |= configured->traits;
 	self.health.has_old_copies = recovery_of(cluster)->offers.old_count > 0;
+	self.health.counts_filed = cluster_config_of(cluster)->has_snapshots;
+	self.health.filed_count = recovery_of(cluster)->filed_count;
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }
 

@@ -24,6 +24,18 @@ void recovery_offer_snapshot(struct cluster *cluster, uint32_t partition, uint64
  */
 bool recovery_offers_items(const struct cluster *cluster, uint32_t partition);
 
+/* A partition takes the rank of its newest save along from owner to owner. The first function
+ * returns that rank, and the second notes the rank that the former owner has sent.
+ */
+uint64_t recovery_newest_save(const struct cluster *cluster, uint32_t partition);
+void recovery_hear_of_save(struct cluster *cluster, uint32_t partition, uint64_t rank);
+
+/* Whether this node's file has the partition, and no newer save of it is known. */
+bool recovery_has_newest_save(const struct cluster *cluster, uint32_t partition);
+
+/* Tells the members that this node's file has so many of the partitions that the node owns. */
+void recovery_announce_filed(struct cluster *cluster, uint32_t count);
+
 /* Notes what the table said when this node's snapshot was saved. */
 void recovery_recall_saved_table(struct cluster *cluster);
 

@@ -43,6 +43,8 @@ struct recovery_partition {
 /* What this node's file has, and when the node asks for the files of others: see offers.h. */
 struct recovery_offers {
 	uint64_t ranks[PARTITION_COUNT_MAX]; /* See recovery_offer_snapshot(). */
+	/* See recovery_hear_of_save(). */
+	uint64_t heard_ranks[PARTITION_COUNT_MAX];
 	/* See recovery_offer_old_copy(). So many of these versions are not 0. */
 	uint64_t old_versions[PARTITION_COUNT_MAX];
 	uint32_t old_count;
@@ -67,6 +69,7 @@ struct recovery {
 	uint32_t open_count; /* So many partitions are not IDLE. */
 	uint64_t claimed_ms; /* The operator last gave up an owner at this time. */
 	struct recovery_offers offers;
+	uint32_t filed_count; /* See recovery_announce_filed(). */
 	/* See recovery_watch_replacements(). */
 	bool (*is_being_replaced)(const void *context, uint32_t partition);
 	const void *context;

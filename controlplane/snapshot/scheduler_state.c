@@ -5,7 +5,11 @@
 #include <rte_common.h>
 
 #include "controlplane/migration/copies/last_copy.h"
+#include "controlplane/placement/contract.h"
 #include "dataplane/inspect/inspect_shard.h"
+
+/* A member that has started again gets so long for a plan that gives it its partitions back. */
+#define RETURN_MS (2 * (uint64_t)PLACEMENT_ARRIVAL_MS)
 
 uint64_t scheduler_version_of(const struct snapshot_scheduler *scheduler, uint32_t partition)
 {
@@ -89,6 +93,37 @@ bool scheduler_look_at_members(struct snapshot_scheduler *scheduler)
 	}
 	scheduler->member_changes += has_come || has_gone;
 	return has_come;
+}
+
+/* Returns the new value of the member's 'restart_ends_ms', which was 'ends_ms'. */
+static uint64_t follow_restart(const struct snapshot_scheduler *scheduler,
+			       const struct member *member, uint64_t ends_ms)
+{
+	const struct cluster_table *owners = cluster_owners(scheduler->options.cluster);
+	const uint64_t now_ms = now_of(scheduler);
+
+	if (!member || member->node.weight == 0)
+		return 0;
+	if (member->node.is_returning &&
+	    (member_is_present(member) || (member_has_left(member) && ends_ms != 0)))
+		return now_ms + RETURN_MS;
+	if (now_ms >= ends_ms || !member_stays(member) ||
+	    cluster_table_count_owned(owners, member->node.id) > 0)
+		return 0;
+	return ends_ms;
+}
+
+void scheduler_look_at_restarts(struct snapshot_scheduler *scheduler)
+{
+	const struct membership *members = cluster_members(scheduler->options.cluster);
+
+	scheduler->is_member_restarting = false;
+	for (uint32_t i = 1; i < membership_index_end(members); i++) {
+		uint64_t *ends_ms = &scheduler->restart_ends_ms[i];
+
+		*ends_ms = follow_restart(scheduler, membership_at(members, i), *ends_ms);
+		scheduler->is_member_restarting |= *ends_ms != 0;
+	}
 }
 
 /* Whether the node has items that it has not loaded: it serves them, or keeps their last copy. */

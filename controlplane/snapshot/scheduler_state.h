@@ -50,6 +50,9 @@ struct snapshot_scheduler {
 	uint32_t member_changes;             /* ticks at which a member had come or gone */
 	uint32_t member_changes_planned;     /* of those, known to that save or note */
 	uint32_t member_changes_filed;
+	/* By index: the member's restart counts until then. 0 = it is not restarting. */
+	uint64_t restart_ends_ms[NODE_COUNT_MAX];
+	bool is_member_restarting;
 	uint64_t cluster_planned;
 	uint64_t cluster_filed; /* the id that the file names; 0 = none */
 	bool is_ordered;
@@ -85,6 +88,10 @@ bool scheduler_look_at_partitions(struct snapshot_scheduler *scheduler);
  * With one that names a former member, it would wait for that node.
  */
 bool scheduler_look_at_members(struct snapshot_scheduler *scheduler);
+/* Sets 'is_member_restarting'. A restart begins when this node hears a member stop. It ends when that
+ * member owns partitions again, has been back for some time without any, or has died or been removed.
+ */
+void scheduler_look_at_restarts(struct snapshot_scheduler *scheduler);
 /* Whether the node has yet to join, or is restoring and has only the items that it has loaded. */
 bool scheduler_is_waiting(const struct snapshot_scheduler *scheduler);
 bool scheduler_may_save(const struct snapshot_scheduler *scheduler);

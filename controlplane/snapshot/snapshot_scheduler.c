@@ -344,43 +344,84 @@ static bool is_filed_by(const struct member *giver)
 	       !(giver->node.health.troubles & NODE_TROUBLE_SNAPSHOT);
 }
 
-/* A cache waits for no other member's file, so it saves what has come to stay, as after a join. */
-static bool would_outlive_power_cut(const struct snapshot_scheduler *scheduler, uint32_t partition)
+/* Whether the file has the partition's newest save. That is also so if the partition has come back
+ * from a replica, and nobody has saved it meanwhile.
+ */
+static bool is_in_own_file(const struct snapshot_scheduler *scheduler, uint32_t partition)
 {
-	const struct cluster *cluster = scheduler->options.cluster;
-
-	return !cluster_is_cache(cluster) || recovery_offers_items(cluster, partition) ||
-	       placement_home(cluster, partition).nodes[0] == scheduler->givers[partition];
+	return snapshot_ledger_covers(&scheduler->ledger, partition) ||
+	       (scheduler->has_save_due[partition] &&
+		recovery_has_newest_save(scheduler->options.cluster, partition));
 }
 
-/* Returns when the partitions that have come or gone make a save due. Each save writes all
- * partitions, so the moves of one plan share a save, and moves to backups cause none. That is safe
- * while some file keeps each partition that has come.
+/* Whether the partition is on its way to another owner, or may move again when a member's restart is
+ * over. Otherwise it has come to stay.
  */
-static uint64_t find_due_for_moves(const struct snapshot_scheduler *scheduler)
+static bool is_passing(const struct snapshot_scheduler *scheduler, uint32_t partition)
+{
+	const struct cluster *cluster = scheduler->options.cluster;
+	const struct partition_goal *goal = placement_goal(cluster, partition);
+
+	return scheduler->is_member_restarting || !cluster_is_mine(cluster, partition) ||
+	       (goal && goal->moves_owner && goal->nodes[0] != cluster_self_id(cluster));
+}
+
+/* Returns when a save is due for the partitions that have come or gone. A node saves what has come
+ * to stay and is not in its own file, because the disk of any other node may have been replaced.
+ * Each save writes all partitions, so the moves of one plan share a save.
+ */
+static uint64_t find_due_for_moves(const struct snapshot_scheduler *scheduler, bool has_moved)
 {
 	const struct cluster *cluster = scheduler->options.cluster;
 	const struct snapshot_ledger *ledger = &scheduler->ledger;
-	bool is_needed = cluster_backups_wanted(cluster) == 0 || scheduler_has_orphans(scheduler);
+	bool is_needed = has_moved &&
+			 (cluster_backups_wanted(cluster) == 0 || scheduler_has_orphans(scheduler));
 
 	for (uint32_t p = 0; p < ledger->partition_count; p++) {
-		if (ledger->present[p].epoch_last == 0 || snapshot_ledger_covers(ledger, p))
+		if (ledger->present[p].epoch_last == 0 || is_in_own_file(scheduler, p))
 			continue;
 		if (!is_filed_by(membership_find(cluster_members(cluster), scheduler->givers[p])))
 			return now_of(scheduler) + CHANGE_MS;
-		is_needed |= !scheduler->has_save_due[p] || !would_outlive_power_cut(scheduler, p);
+		is_needed |= !scheduler->has_save_due[p] || !is_passing(scheduler, p);
 	}
 	if (!is_needed)
 		return NEVER;
 	return now_of(scheduler) + (placement_expects_moves(cluster) ? PLAN_MS : CHANGE_MS);
 }
 
-/* A partition that leaves during a save is left out of it, so its save is due at once. */
+/* A partition can come to stay without a move, as when a stopped member is removed. So a member looks for
+ * such partitions all the time, except while it saves or is going to repeat a save.
+ */
+static bool looks_for_unfiled(const struct snapshot_scheduler *scheduler)
+{
+	return cluster_config_of(scheduler->options.cluster)->has_bus && !scheduler->save &&
+	       scheduler->status.error == 0 && !scheduler->watch.trouble;
+}
+
+/* The check compares this number with the table, so it sees an unsaved partition as soon as it sees
+ * the move.
+ */
+static void announce_filed(const struct snapshot_scheduler *scheduler)
+{
+	struct cluster *cluster = scheduler->options.cluster;
+	uint32_t count = 0;
+
+	if (scheduler->is_stopped || !cluster_config_of(cluster)->has_bus ||
+	    !cluster_is_in(cluster, CLUSTER_MEMBER))
+		return;
+	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++)
+		count += cluster_is_mine(cluster, p) && is_in_own_file(scheduler, p);
+	recovery_announce_filed(cluster, count);
+}
+
+/* A partition that leaves during a save may be left out of it, or be saved without its next owner
+ * hearing of that. So its save is due at once.
+ */
 static uint64_t find_next_save(const struct snapshot_scheduler *scheduler)
 {
 	const uint64_t at_ms = RTE_MIN(scheduler->save_at_ms, scheduler->change_at_ms);
 
-	if ((scheduler->save && !scheduler->is_confirmed) || scheduler->is_ordered)
+	if (scheduler->save || scheduler->is_ordered)
 		return now_of(scheduler);
 	return at_ms == NEVER ? now_of(scheduler) + PLAN_MS : at_ms;
 }
@@ -389,15 +430,18 @@ static void follow_changes(struct snapshot_scheduler *scheduler)
 {
 	bool lacks_member =
 		scheduler_look_at_members(scheduler) && !scheduler_must_note_members(scheduler);
-	bool has_moved = scheduler_look_at_partitions(scheduler);
+	/* A move counts until the save that it has made due. */
+	bool has_moved =
+		scheduler_look_at_partitions(scheduler) || scheduler->change_at_ms != NEVER;
 	const uint64_t inherited_ms = RTE_MAX(manager_inherited_save_due(scheduler->options.copies),
 					      now_of(scheduler) + CHANGE_MS);
 	uint64_t due_ms = NEVER;
 
+	scheduler_look_at_restarts(scheduler);
 	if (lacks_member || is_misdated(scheduler) || is_awaited(scheduler))
 		due_ms = now_of(scheduler) + CHANGE_MS;
-	else if (has_moved || scheduler->change_at_ms != NEVER)
-		due_ms = find_due_for_moves(scheduler);
+	else if (has_moved || looks_for_unfiled(scheduler))
+		due_ms = find_due_for_moves(scheduler, has_moved);
 	due_ms = RTE_MIN(due_ms, inherited_ms);
 	scheduler->change_at_ms = RTE_MIN(scheduler->change_at_ms, due_ms);
 	manager_set_save_due(scheduler->options.copies, find_next_save(scheduler));
@@ -408,6 +452,7 @@ void snapshot_scheduler_tick(struct snapshot_scheduler *scheduler)
 	bool is_noted, is_save_due;
 
 	follow_changes(scheduler);
+	announce_filed(scheduler);
 	/* A service manager may kill a node that waits for the others, so that node saves first. */
 	if (!scheduler->was_stop_blocked && cluster_is_stop_blocked(scheduler->options.cluster)) {
 		scheduler->was_stop_blocked = true;

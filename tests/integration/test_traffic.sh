@@ -71,10 +71,11 @@ test_a_restart_makes_no_other_node_save() {
 	expect_saves b 0 restart_b
 }
 
+# The new node saves an empty file that names its cluster, and then its share once.
 test_a_join_makes_no_other_node_save() {
 	PRODUCTION_HOSTS+=(d)
 	form_limited 100mbit 150000
-	expect_saves d 1 production_start d
+	expect_saves d 2 production_start d
 }
 
 run_tests

@@ -6,9 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/health/contract.h"
 #include "dataplane/inspect/inspect_shard.h"
 #include "dataplane/wire/wire_codec.h"
 #include "tests/simulation/sim_state.h"
+
+/* This covers the wait for a member that has just returned, and a slow save, on the slowest clock. */
+#define FILING_US_MAX (UINT64_C(40) * 1000000)
 
 /* ---- what was saved ---- */
 
@@ -68,6 +72,8 @@ static void read_file(const struct sim *sim, struct sim_disk *disk)
 
 	if (!sim_disk_open(disk, &reader, &info))
 		return;
+	for (uint32_t i = 0; i < info.row_count; i++)
+		disk->had_row[info.rows[i].partition] = true;
 	while (snapshot_reader_next(&reader, &section, &buffer) == SNAPSHOT_GOOD) {
 		for (const struct snapshot_partition *row = info.rows;
 		     row < info.rows + info.row_count; row++) {
@@ -224,4 +230,56 @@ void sim_check_saved(struct sim *sim, uint32_t index, uint32_t partition, uint32
 	/* Unsaved writes may have been lost. A node that still has them must not bring them into the promise by a late save. */
 	if (sim->history.fates[partition].is_orphan)
 		count_from(sim, partition, epoch);
+}
+
+/* ---- invariant 31 ---- */
+
+/* Returns a partition that was saved and is in no living member's file, or else the partition count. */
+static uint32_t find_unfiled(const struct sim *sim)
+{
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		bool was_saved = false, is_filed = false;
+
+		for (const struct server *server = sim->servers;
+		     server < sim->servers + sim->node_count && !is_filed; server++) {
+			was_saved |= server->disk->had_row[p];
+			is_filed = server->node && sim_disk_read_row(server->disk, p).epoch != 0;
+		}
+		if (was_saved && !is_filed)
+			return p;
+	}
+	return sim->partition_count;
+}
+
+static bool is_save_awaited(const struct sim *sim)
+{
+	struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];
+
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct sim_node *node = sim->servers[i].node;
+
+		for (uint32_t k = node ? cluster_check(node->cluster, problems) : 0; k-- > 0;) {
+			if (strcmp(problems[k].kind, "unsaved") == 0)
+				return true;
+		}
+	}
+	return false;
+}
+
+static bool is_all_filed(struct sim *sim)
+{
+	return !is_save_awaited(sim) && find_unfiled(sim) == sim->partition_count;
+}
+
+void sim_check_filed(struct sim *sim)
+{
+	if (!sim->servers[0].disk || is_all_filed(sim) ||
+	    sim_run_for(sim, FILING_US_MAX, is_all_filed))
+		return;
+	if (find_unfiled(sim) < sim->partition_count)
+		sim_history_violate(&sim->history, 31,
+				    "partition %u was saved, but is in no living member's file",
+				    find_unfiled(sim));
+	else
+		sim_history_violate(&sim->history, 31, "the check waits for a save for ever");
 }

@@ -17,4 +17,9 @@ void sim_forget_disk(struct sim *sim, uint32_t index);
 /* The node serves the partition in 'epoch'. It must have every item that any node has saved. */
 void sim_check_saved(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch);
 
+/* Invariant 31. The cluster has settled. After the time for a save, each partition that was ever
+ * saved must be in a living member's file, and no check may still wait for a save.
+ */
+void sim_check_filed(struct sim *sim);
+
 #endif

@@ -168,7 +168,9 @@ QUIET_SCENE(a_node_that_cannot_save_its_votes_is_reported_and_does_not_vote, .no
 	run_ms(sim, 10000);
 	CU_ASSERT_TRUE(is_told(cluster_at(sim, 0), "votes_unsaved", "node-3 cannot save"));
 	CU_ASSERT_EQUAL(cluster_margin(cluster_at(sim, 0)).failures, 0);
-	CU_ASSERT_TRUE(json_is(sim, 0, "table", "voters", "[\"node-0\", \"node-1\", \"node-2\"]"));
+	/* The voters stand in the order in which they got their votes. */
+	CU_ASSERT_TRUE(json_is(sim, 0, "table", "voters", "[\"node-0\", \"node-1\", \"node-2\"]") ||
+		       json_is(sim, 0, "table", "voters", "[\"node-0\", \"node-2\", \"node-1\"]"));
 	sim->servers[3].disk->next_save = CLUSTER_SAVED;
 	sim_crash_node(sim, 3);
 	sim_restart_node(sim, 3);

@@ -58,6 +58,8 @@ void swap_offer(struct replica_manager *manager, struct replica *replica,
 					  .copy = target->number,
 					  .epoch = replica->entry.epoch,
 					  .change = replica->entry.change,
+					  .version = recovery_newest_save(manager->options.cluster,
+									  replica->partition),
 					  .items = save_ms - RTE_MIN(save_ms, manager->now_ms) });
 }
 
@@ -181,6 +183,7 @@ bool swap_hear(const struct replica_manager *manager, struct replica *replica, u
 		replica->taking.offered = partition_entry_number(
 			&(struct partition_entry){ .epoch = note->epoch, .change = note->change });
 		held->save_due_ms = manager->now_ms + RTE_MIN(note->items, (uint64_t)UINT32_MAX);
+		recovery_hear_of_save(manager->options.cluster, replica->partition, note->version);
 		return true;
 	}
 	if ((note->kind != COPY_NOTE_READY && note->kind != COPY_NOTE_HOLDING) ||

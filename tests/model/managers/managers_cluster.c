@@ -314,6 +314,17 @@ void recovery_offer_old_copy(struct cluster *cluster __rte_unused, uint32_t part
 {
 }
 
+uint64_t recovery_newest_save(const struct cluster *cluster __rte_unused,
+			      uint32_t partition __rte_unused)
+{
+	return 0;
+}
+
+void recovery_hear_of_save(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
+			   uint64_t rank __rte_unused)
+{
+}
+
 bool recovery_has_last_old_copy(const struct cluster *cluster __rte_unused,
 				uint32_t partition __rte_unused)
 {

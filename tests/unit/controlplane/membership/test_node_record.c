@@ -25,6 +25,8 @@ static struct node sample(void)
 		.items_lost = 5,
 		.features = 0xfc,
 		.health = { .troubles = NODE_TROUBLE_FENCED,
+			    .counts_filed = true,
+			    .filed_count = 21,
 			    .loss_count = 2,
 			    .losses = { { 7, 70 }, { 8, 80 } } },
 		.map_version = 64,
@@ -391,8 +393,10 @@ static void test_a_record_that_is_too_large_keeps_its_moves_and_not_its_new_back
 	}
 	round_trip(&node, &back);
 	CU_ASSERT_TRUE(partition_set_is_empty(&back.syncing_partitions));
-	CU_ASSERT_EQUAL(partition_set_count(&back.importing_partitions), PARTITION_COUNT_MAX / 2 + 1);
-	CU_ASSERT_EQUAL(partition_set_count(&back.migrating_partitions), PARTITION_COUNT_MAX / 2 + 1);
+	CU_ASSERT_EQUAL(partition_set_count(&back.importing_partitions),
+			PARTITION_COUNT_MAX / 2 + 1);
+	CU_ASSERT_EQUAL(partition_set_count(&back.migrating_partitions),
+			PARTITION_COUNT_MAX / 2 + 1);
 }
 
 /* A later release may have more ways. */
