@@ -332,6 +332,7 @@ static int start_scheduler(struct snapshot_daemon *daemon, struct dataplane *dat
 		.restore = snapshot_restore_create(&loading, &daemon->kept, cluster, migrator,
 						   daemon->options.log),
 		.head = daemon->found.reader.head,
+		.totals = snapshot_info_total(&daemon->found.info),
 		.is_without_cluster = daemon->found.kept.cluster_id == 0,
 		.is_of_member = daemon->found.is_of_member,
 		.is_loaded_in_part = daemon->is_loaded_in_part || daemon->found.is_left_out,

@@ -30,3 +30,16 @@ const char *state_sender_name(const uint8_t *bytes, size_t size, char name[NODE_
 	godwit__cluster_state__free_unpacked(state, NULL);
 	return name[0] && printable_is_text(name, strlen(name), "") ? name : NULL;
 }
+
+uint64_t state_sender_cluster(const uint8_t *bytes, size_t size)
+{
+	struct proto_budget budget;
+	Godwit__ClusterState *state;
+	uint64_t id;
+
+	proto_budget_init(&budget, BUDGET_SIZE);
+	state = godwit__cluster_state__unpack(&budget.allocator, size, bytes);
+	id = state ? state->cluster : 0;
+	godwit__cluster_state__free_unpacked(state, NULL);
+	return id;
+}

@@ -143,6 +143,7 @@ enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const ch
 {
 	enum snapshot_outcome outcome = snapshot_reader_open(&found->reader, path);
 	const bool has_slots = options_have_slots(options);
+	bool has_items;
 
 	if (outcome == SNAPSHOT_NONE)
 		return SNAPSHOT_GOOD;
@@ -154,11 +155,11 @@ enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const ch
 	if (found->info.partition_count == options->storage_partitions &&
 	    found->reader.head.has_slots == has_slots)
 		return read_cluster(found, options);
-	found->is_left_out = found->reader.head.items > 0 &&
-			     found->reader.head.has_slots == has_slots &&
+	has_items = snapshot_info_total(&found->info).items > 0;
+	found->is_left_out = has_items && found->reader.head.has_slots == has_slots &&
 			     options->partitions_origin == PARTITIONS_OF_CLUSTER;
 	/* as when a service is configured after its first start, or a founder has given way to an older cluster */
-	if ((found->reader.head.items == 0 || found->is_left_out) &&
+	if ((!has_items || found->is_left_out) &&
 	    (!found->info.cluster || options->partitions_origin == PARTITIONS_OF_CLUSTER)) {
 		found->info.row_count = found->info.previous_count = 0;
 		return SNAPSHOT_GOOD;

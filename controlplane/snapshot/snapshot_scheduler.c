@@ -133,6 +133,7 @@ static void succeed(struct snapshot_scheduler *scheduler, const struct snapshot_
 	scheduler->repeats = 0;
 	snapshot_watch_saved(&scheduler->watch, true);
 	scheduler->status.head = result->head;
+	scheduler->status.totals = snapshot_partitions_total(plan->rows, plan->count);
 	scheduler->status.took_ms = result->took_ms;
 	scheduler->status.error = 0;
 	scheduler->status.saves++;
@@ -573,6 +574,7 @@ snapshot_scheduler_create(const struct snapshot_scheduler_options *options)
 	read_names(scheduler);
 	scheduler->status.interval_ms = options->interval_ms;
 	scheduler->status.head = options->head;
+	scheduler->status.totals = options->totals;
 	scheduler->change_at_ms = NEVER;
 	if (cluster_config_of(options->cluster)->snapshot)
 		scheduler->cluster_filed =

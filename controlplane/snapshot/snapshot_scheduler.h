@@ -13,6 +13,7 @@ struct snapshot_scheduler_options {
 	struct snapshot_file *file;
 	struct snapshot_restore *restore; /* no step was made yet; the scheduler makes them */
 	struct snapshot_head head;        /* of the file that was loaded; all 0 = none */
+	struct snapshot_totals totals;    /* of that file */
 	bool is_without_cluster;          /* there is no file, or it names no cluster */
 	bool is_loaded_in_part;           /* items of the file did not fit */
 	bool is_of_member;                /* see snapshot_found */
@@ -35,12 +36,13 @@ struct snapshot_status {
 	enum snapshot_activity activity;
 	const char *path;
 	uint32_t interval_ms;
-	uint64_t bytes_written;    /* by the save under way */
-	struct snapshot_head head; /* of the file; all 0 = there is none */
-	uint64_t age_ms;           /* of the file */
-	uint32_t partitions;       /* of this node that are in the file */
-	uint64_t took_ms;          /* the last good save */
-	uint64_t saves;            /* good ones */
+	uint64_t bytes_written;        /* by the save under way */
+	struct snapshot_head head;     /* of the file; all 0 = there is none */
+	uint64_t age_ms;               /* of the file */
+	uint32_t partitions;           /* that this node has had ever since it saved them */
+	struct snapshot_totals totals; /* of the file */
+	uint64_t took_ms;              /* the last good save */
+	uint64_t saves;                /* good ones */
 	uint64_t failures;
 	const struct snapshot_aside *aside;
 	int error;           /* of the last save: 0 or -errno */

@@ -320,6 +320,18 @@ bool snapshot_partitions_read(const uint8_t *contents, const struct snapshot_sec
 	return true;
 }
 
+struct snapshot_totals snapshot_partitions_total(const struct snapshot_partition *rows,
+						 uint32_t count)
+{
+	struct snapshot_totals totals = { 0 };
+
+	for (uint32_t i = 0; i < count; i++) {
+		totals.partitions += !snapshot_partition_is_placeholder(&rows[i]);
+		totals.items += rows[i].items;
+	}
+	return totals;
+}
+
 /* ---- changes ---- */
 
 uint32_t snapshot_changes_write(uint8_t *contents, const struct snapshot_change *changes,

@@ -177,6 +177,23 @@ static inline uint64_t snapshot_partition_rank(const struct snapshot_partition *
 	return row->version > first ? row->version : first;
 }
 
+/* Whether the row was copied from an earlier file although the partition had taken no write. Such a
+ * row only outranks older ones, so it is not counted as a partition of the file.
+ */
+static inline bool snapshot_partition_is_placeholder(const struct snapshot_partition *row)
+{
+	return row->saved_ms != 0 && row->version == 0 && row->items == 0;
+}
+
+/* What a start could take from a file. Former partitions are included. */
+struct snapshot_totals {
+	uint32_t partitions;
+	uint64_t items;
+};
+
+struct snapshot_totals snapshot_partitions_total(const struct snapshot_partition *rows,
+						 uint32_t count);
+
 /* Bytes of a row without 'saved_ms', and with it. */
 #define SNAPSHOT_PARTITION_SIZE 48u
 #define SNAPSHOT_DATED_PARTITION_SIZE 56u

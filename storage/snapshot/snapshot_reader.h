@@ -48,7 +48,7 @@ struct snapshot_reader {
 struct snapshot_info {
 	uint32_t partition_count; /* of the node or cluster that it is of */
 	/* 'row_count' partitions that the node still has, and behind them 'previous_count' that
-	 * have left it. Only the first are loaded at a start, or exported.
+	 * have left it. A start loads the latter only if no member has newer items.
 	 */
 	struct snapshot_partition *rows;
 	uint32_t row_count;
@@ -59,6 +59,11 @@ struct snapshot_info {
 	uint32_t later_cluster_size;
 	bool is_outdated; /* the node has taken writes since it saved */
 };
+
+static inline struct snapshot_totals snapshot_info_total(const struct snapshot_info *info)
+{
+	return snapshot_partitions_total(info->rows, info->row_count + info->previous_count);
+}
 
 /* Opens the file at 'path'. GOOD; DAMAGED: its head is lost, and what can be found can still be read; else there is nothing to close. */
 enum snapshot_outcome snapshot_reader_open(struct snapshot_reader *reader, const char *path);

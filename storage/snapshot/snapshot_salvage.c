@@ -21,16 +21,21 @@ static void note(struct pass *pass, enum snapshot_outcome outcome, const char *p
 	snprintf(pass->salvage->problem, SNAPSHOT_PROBLEM_SIZE, "%s", problem);
 }
 
-/* NULL: the partition is not part of the snapshot. */
-static const struct snapshot_partition *find_row(const struct pass *pass, uint32_t partition)
+/* Returns NULL if the section's items are not to be taken. */
+static const struct snapshot_partition *find_row(const struct pass *pass,
+						 const struct snapshot_section *section)
 {
 	static const struct snapshot_partition unknown;
+	const bool *is_left_out = pass->salvage->is_left_out;
 
 	if (!pass->has_rows)
 		return &unknown;
-	for (uint32_t i = 0; i < pass->info.row_count; i++) {
-		if (pass->info.rows[i].partition == partition)
-			return &pass->info.rows[i];
+	for (uint32_t i = 0; i < pass->info.row_count + pass->info.previous_count; i++) {
+		const struct snapshot_partition *row = &pass->info.rows[i];
+
+		if (row->partition == section->partition && section->number >= row->first_section &&
+		    !(is_left_out && is_left_out[row->partition]))
+			return row;
 	}
 	return NULL;
 }
@@ -53,7 +58,7 @@ static void take_record(struct snapshot_salvage *salvage, const struct snapshot_
 static void take_section(struct pass *pass, const struct snapshot_section *section,
 			 const uint8_t *contents)
 {
-	const struct snapshot_partition *row = find_row(pass, section->partition);
+	const struct snapshot_partition *row = find_row(pass, section);
 	struct snapshot_record record;
 	size_t offset = 0;
 
@@ -89,7 +94,6 @@ enum snapshot_outcome snapshot_salvage(struct snapshot_salvage *salvage, const c
 
 	salvage->head = pass.reader.head;
 	salvage->items = 0;
-	salvage->partition_count = 0;
 	salvage->problem[0] = '\0';
 	note(&pass, outcome, pass.reader.problem);
 	if (outcome != SNAPSHOT_GOOD && outcome != SNAPSHOT_DAMAGED)
@@ -98,9 +102,6 @@ enum snapshot_outcome snapshot_salvage(struct snapshot_salvage *salvage, const c
 	note(&pass, outcome, pass.reader.problem);
 	pass.has_rows =
 		outcome == SNAPSHOT_GOOD || pass.info.row_count + pass.info.previous_count > 0;
-	salvage->partition_count = pass.info.partition_count;
-	for (uint32_t i = 0; salvage->take_partition && i < pass.info.row_count; i++)
-		salvage->take_partition(salvage->context, pass.info.rows[i].partition);
 	if (outcome != SNAPSHOT_TOO_NEW)
 		take_sections(&pass);
 	snapshot_info_free(&pass.info);

@@ -485,11 +485,15 @@ founder() {
 		--set cluster.bootstrap="$([ "$1" = 1 ] && echo on || echo off)" "${@:2}"
 }
 
+saves_only_its_own() {
+	ctl a snapshot save >"$WORK/output" 2>&1 && ! grep -q '^former partitions at n1' "$WORK/output"
+}
+
 # Node 1 loses its file in a power cut. LEFT: the items of the others.
 cut_power() {
 	net_create a
 	form 2 3
-	wait_until 10 ctl a snapshot save >/dev/null 2>&1
+	wait_until 20 saves_only_its_own
 	kill -s STOP "$(node_pid a/1)" "$(node_pid a/2)" "$(node_pid a/3)"
 	for n in 1 2 3; do node_kill a/$n; done
 	LEFT=$((1000 - $("$GODWITCTL" snapshot export "$WORK/n1" 2>/dev/null | wc -l)))

@@ -7,14 +7,18 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/util/json_bytes.h"
 
+/* `snapshot save` adds up "partitions" to see whether all are saved, so that leaves former ones out. */
 static json_t *file_json(const struct snapshot_status *status)
 {
 	if (status->head.saved_ms == 0)
 		return json_null();
-	return json_pack("{sI sI sI sI sI}", "saved_unix_ms", (json_int_t)status->head.saved_ms,
-			 "age_ms", (json_int_t)status->age_ms, "items",
-			 (json_int_t)status->head.items, "bytes", (json_int_t)status->head.size,
-			 "partitions", (json_int_t)status->partitions);
+	return json_pack("{sI sI sI sI sI sI sI}", "saved_unix_ms",
+			 (json_int_t)status->head.saved_ms, "age_ms", (json_int_t)status->age_ms,
+			 "items", (json_int_t)status->head.items, "bytes",
+			 (json_int_t)status->head.size, "partitions",
+			 (json_int_t)status->partitions, "all_partitions",
+			 (json_int_t)status->totals.partitions, "all_items",
+			 (json_int_t)status->totals.items);
 }
 
 /* A proxy or a witness has nothing to save. */

@@ -13,13 +13,11 @@
 #include "controlplane/ctl/bulk/progress.h"
 #include "controlplane/util/printable.h"
 #include "controlplane/ctl/views/request_view.h"
-#include "controlplane/ctl/bulk/snapshot_spool.h"
-#include "controlplane/membership/partition_set.h"
-#include "controlplane/membership/state_sender.h"
-#include "storage/snapshot/snapshot_salvage.h"
+#include "controlplane/ctl/bulk/snapshot_set.h"
 
 #define PATH "/v1/snapshot"
 #define POLL_MS 100u
+#define FORMER_TEXT "which have moved since they were saved, so another file may have newer items"
 
 /* ---- nodes ---- */
 
@@ -38,12 +36,31 @@ static bool has_file(const json_t *node)
 	return json_value_at(node, "file.age_ms") != NULL;
 }
 
+/* A node of release 0.6.0 tells no totals, and its numbers leave former partitions out. */
+static uint64_t count_partitions(const json_t *node)
+{
+	return MAX(json_integer_at(node, "file.all_partitions"),
+		   json_integer_at(node, "file.partitions"));
+}
+
+static void format_partitions(const struct json_cell *cell)
+{
+	fprintf(cell->out, "%" PRIu64, count_partitions(cell->row));
+}
+
+static void format_items(const struct json_cell *cell)
+{
+	fprintf(cell->out, "%" PRIu64,
+		MAX(json_integer_at(cell->row, "file.all_items"),
+		    json_integer_at(cell->row, "file.items")));
+}
+
 static const struct json_column node_columns[] = {
 	{ "NODE", "name", .format = json_cell_text },
 	{ "STATE", "state", .format = json_cell_text },
 	{ ">AGE", "file.age_ms", .format = json_cell_duration, .is_known = has_file },
-	{ ">PARTITIONS", "file.partitions", .format = json_cell_integer },
-	{ ">ITEMS", "file.items", .format = json_cell_integer },
+	{ ">PARTITIONS", "", .format = format_partitions },
+	{ ">ITEMS", "", .format = format_items },
 	{ ">SIZE", "file.bytes", .format = json_cell_bytes },
 	{ "FILE", "path", .format = json_cell_text },
 	{ 0 },
@@ -63,7 +80,13 @@ static enum ctl_exit print_nodes(struct ctl *ctl, const json_t *reply)
 	result = json_table_print(&table, ctl->out);
 	for (size_t i = 0; i < json_array_size(nodes); i++) {
 		const json_t *node = json_array_get(nodes, i);
+		const uint64_t former =
+			count_partitions(node) - json_integer_at(node, "file.partitions");
 
+		if (former > 0)
+			printable_line(ctl->out,
+				       "former partitions at %s: %" PRIu64 ", " FORMER_TEXT,
+				       json_text_at(node, "name"), former);
 		if (json_text_at(node, "failure")[0])
 			printable_line(ctl->out, "failure at %s: %s", json_text_at(node, "name"),
 				       json_text_at(node, "failure"));
@@ -164,111 +187,51 @@ static enum ctl_exit run_save(struct ctl *ctl, int argc, char **argv)
 
 /* ---- files ---- */
 
-static void read_member(const struct snapshot_spool *spool, char member[NODE_NAME_SIZE])
-{
-	struct snapshot_info info = { 0 };
-	struct snapshot_reader reader;
-
-	if (snapshot_reader_open_input(&reader, spool->path, spool->input) == SNAPSHOT_GOOD)
-		snapshot_reader_info(&reader, &info);
-	if (!info.cluster || !state_sender_name(info.cluster, info.cluster_size, member))
-		member[0] = '\0';
-	snapshot_info_free(&info);
-	snapshot_reader_close(&reader);
-}
-
-/* CTL_NO: it is damaged, and the rest was read. Unless 'member' is NULL, it gets the name of the
- * member that has saved a whole file.
- */
-static enum ctl_exit read_file(struct ctl *ctl, struct snapshot_salvage *salvage, const char *path,
-			       char *member)
-{
-	struct snapshot_spool spool;
-	enum ctl_exit code = snapshot_spool_open(&spool, ctl, path);
-	enum snapshot_outcome outcome = SNAPSHOT_NONE;
-
-	salvage->input = spool.input;
-	if (code == CTL_OK)
-		outcome = snapshot_salvage(salvage, spool.path);
-	if (member && outcome == SNAPSHOT_GOOD)
-		read_member(&spool, member);
-	salvage->input = NULL;
-	snapshot_spool_close(&spool);
-	if (code != CTL_OK)
-		return code;
-	if (outcome == SNAPSHOT_GOOD)
-		return CTL_OK;
-	return command_fail(ctl, outcome == SNAPSHOT_DAMAGED ? CTL_NO : CTL_ERROR, "%s: %s", path,
-			    salvage->problem);
-}
-
-/* What several files have together. */
-struct coverage {
-	uint64_t items;
-	uint32_t partition_count; /* of their cluster */
-	uint32_t found;           /* of those, in any file */
-	struct partition_set partitions;
-};
-
-static void cover(void *context, uint32_t partition)
-{
-	struct coverage *coverage = context;
-
-	if (partition >= PARTITION_COUNT_MAX || partition_set_has(&coverage->partitions, partition))
-		return;
-	partition_set_add(&coverage->partitions, partition);
-	coverage->found++;
-}
-
 /* Scripts compare the one line that a single file has always given. */
-static void print_coverage(struct ctl *ctl, const struct coverage *coverage, const char *state,
-			   bool is_set)
+static void print_coverage(struct ctl *ctl, const struct snapshot_set *set, const char *state,
+			   uint64_t items)
 {
-	uint32_t found = coverage->found;
-
 	if (ctl->output == CTL_OUTPUT_JSON) {
 		fprintf(ctl->out,
 			"{\"state\": \"%s\", \"items\": %" PRIu64
-			", \"partitions\": %u, \"cluster_partitions\": %u}\n",
-			state, coverage->items, found, coverage->partition_count);
+			", \"partitions\": %u, \"cluster_partitions\": %u, "
+			"\"former_partitions\": %u}\n",
+			state, items, set->found, set->partition_count, set->former);
 		return;
 	}
-	fprintf(ctl->out, "%s: %" PRIu64 " items can be read\n", state, coverage->items);
-	if (is_set || ctl->is_wide || !ctl->is_redirected)
-		fprintf(ctl->out,
-			"%s %u of %u partitions. For a complete backup, run godwitctl backup.\n",
-			is_set ? "The files have" : "The file has", found,
-			coverage->partition_count);
+	fprintf(ctl->out, "%s: %" PRIu64 " items can be read\n", state, items);
+	if (set->count == 1 && !ctl->is_wide && ctl->is_redirected)
+		return;
+	fprintf(ctl->out, "%s %u of %u partitions. For a complete backup, run godwitctl backup.\n",
+		set->count > 1 ? "The files have" : "The file has", set->found,
+		set->partition_count);
+	if (set->former > 0)
+		fprintf(ctl->out, "%u are former partitions, " FORMER_TEXT ".\n", set->former);
 }
 
-static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit check_files(struct ctl *ctl, const struct snapshot_set *set)
 {
-	struct coverage coverage = { 0 };
-	struct snapshot_salvage salvage = { .now_ms = command_unix_ms(),
-					    .take_partition = cover,
-					    .context = &coverage };
+	struct snapshot_salvage salvage = { .now_ms = command_unix_ms() };
 	const char *flaw = NULL;
+	uint64_t items = 0;
 
-	if (argc < 2)
-		return command_usage(ctl, "expected one file, or several");
-	for (int i = 1; i < argc; i++) {
-		char member[NODE_NAME_SIZE] = "";
-		enum ctl_exit code = read_file(ctl, &salvage, argv[i], member);
+	for (const struct snapshot_set_file *file = set->files; file < set->files + set->count;
+	     file++) {
+		const enum ctl_exit code = snapshot_set_read(file, ctl, &salvage);
 
-		if (member[0] && ctl->output == CTL_OUTPUT_TABLE &&
-		    (ctl->is_wide || !ctl->is_redirected))
-			printable_line(ctl->out, "%s was saved under node.name %s.", argv[i],
-				       member);
 		if (code == CTL_ERROR)
 			return code;
 		if (code != CTL_OK)
 			flaw = "damaged";
-		coverage.items += salvage.items;
-		coverage.partition_count = MAX(coverage.partition_count, salvage.partition_count);
+		else if (file->member[0] && ctl->output == CTL_OUTPUT_TABLE &&
+			 (ctl->is_wide || !ctl->is_redirected))
+			printable_line(ctl->out, "%s was saved under node.name %s.", file->name,
+				       file->member);
+		items += salvage.items;
 	}
-	if (!flaw && argc > 2 && coverage.found < coverage.partition_count)
+	if (!flaw && set->count > 1 && set->found < set->partition_count)
 		flaw = "incomplete";
-	print_coverage(ctl, &coverage, flaw ? flaw : "whole", argc > 2);
+	print_coverage(ctl, set, flaw ? flaw : "whole", items);
 	return flaw ? CTL_NO : CTL_OK;
 }
 
@@ -302,18 +265,23 @@ static void print_record(void *context, const struct snapshot_record *record)
 	progress_show(&printer->progress);
 }
 
-static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit export_files(struct ctl *ctl, const struct snapshot_set *set)
 {
 	struct printer printer = { .out = ctl->out, .now_ms = command_unix_ms() };
 	struct snapshot_salvage salvage = { .now_ms = printer.now_ms,
 					    .take = print_record,
 					    .context = &printer };
-	enum ctl_exit code;
+	enum ctl_exit code = CTL_OK;
 
-	if (argc != 2)
-		return command_usage(ctl, "expected one file");
+	if (set->former > 0)
+		command_fail(ctl, CTL_OK, "the export includes %u former partitions, " FORMER_TEXT,
+			     set->former);
 	progress_init(&printer.progress, ctl, "exported", true);
-	code = read_file(ctl, &salvage, argv[1], NULL);
+	for (uint32_t i = 0; i < set->count && code != CTL_ERROR && printer.error == 0; i++) {
+		const enum ctl_exit read = snapshot_set_read(&set->files[i], ctl, &salvage);
+
+		code = read == CTL_OK ? code : read;
+	}
 	if (fflush(ctl->out) != 0)
 		printer.error = errno;
 	if (printer.error != 0)
@@ -324,6 +292,34 @@ static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
 	return code;
 }
 
+static enum ctl_exit run_on_files(struct ctl *ctl, int argc, char **argv,
+				  enum ctl_exit (*run)(struct ctl *, const struct snapshot_set *))
+{
+	struct snapshot_set set;
+	enum ctl_exit code;
+
+	if (argc < 2)
+		return command_usage(ctl, "expected one file, or several");
+	code = snapshot_set_open(&set, ctl, argv + 1, (uint32_t)argc - 1);
+	if (code == CTL_OK)
+		code = run(ctl, &set);
+	snapshot_set_close(&set);
+	return code;
+}
+
+static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
+{
+	return run_on_files(ctl, argc, argv, check_files);
+}
+
+static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
+{
+	return run_on_files(ctl, argc, argv, export_files);
+}
+
+#define SET_DETAILS                                                                                \
+	"It reads what a start would use: former partitions count, and of several files of one "   \
+	"cluster, each partition comes from the one with its newest items.\n"
 #define PIPE_DETAILS                                                                               \
 	"FILE may be a pipe, or - for standard input. A pipe is copied to $TMPDIR or /var/tmp "    \
 	"first. The copy is encrypted, and takes half of the free space at most.\n"
@@ -335,19 +331,20 @@ const struct command commands_snapshots[] = {
 	  run_save, COMMAND_CHANGES },
 	{ "snapshot status", "", "show the last snapshot of each node",
 	  "STATE is idle, saving, waiting (for the cluster) or off (no storage.snapshot).\n"
-	  "A line below the table says why the last save of a node has failed.\n",
+	  "Lines below the table count the former partitions in a file, and say why the last save "
+	  "of a node has failed.\n",
 	  run_status, COMMAND_LOOKS },
 	{ "snapshot check", "FILE...", "verify snapshot files and count their items",
 	  "Needs no node. The exit code is 1 if a file is damaged, or if several files are given "
 	  "and none of them has some partition.\n"
 	  "On a terminal or with --wide, it names the member that has saved each file.\n"
-	  "A whole file is not a complete backup: it has only what its node owned at that moment. "
-	  "Use godwitctl backup for that.\n" PIPE_DETAILS,
+	  "A whole file is not a complete backup: it has only what its node has owned. "
+	  "Use godwitctl backup for that.\n" SET_DETAILS PIPE_DETAILS,
 	  run_check, COMMAND_LOOKS },
-	{ "snapshot export", "FILE", "print the items of a snapshot file, a line of JSON each",
+	{ "snapshot export", "FILE...", "print the items of snapshot files, a line of JSON each",
 	  "  godwitctl snapshot export FILE | godwitctl import --keep\n"
 	  "Needs no node. Of a damaged file it prints what can be read, and exits with "
-	  "1.\n" PIPE_DETAILS,
+	  "1.\n" SET_DETAILS PIPE_DETAILS,
 	  run_export, COMMAND_LOOKS },
 	{ 0 },
 };
