@@ -125,13 +125,19 @@ void recovery_follow_losses(struct cluster *cluster, bool repeats)
 		cluster_end_withholding(cluster);
 }
 
+bool recovery_has_skipped_epochs(const struct cluster *cluster, uint32_t partition, uint32_t epoch)
+{
+	return cluster_table_epoch(cluster_owners(cluster), partition) >
+	       epoch + RECOVERY_CLAIM_EPOCHS;
+}
+
 /* With one copy a claim skips no epochs, so any later owner may have claimed the partition. */
 static bool may_have_been_claimed(const struct cluster *cluster, uint32_t partition, uint32_t epoch)
 {
 	const struct cluster_table *table = cluster_table_of(cluster);
 
 	return table->copies <= 1 || recovery_of(cluster)->offers.saved_copies <= 1 ||
-	       cluster_table_epoch(table, partition) > epoch + RECOVERY_CLAIM_EPOCHS;
+	       recovery_has_skipped_epochs(cluster, partition, epoch);
 }
 
 /* If the operator has accepted only losses that the file knows, the acceptance has the time

@@ -59,6 +59,9 @@ void recovery_find_loss(const struct cluster *cluster, struct partition_loss *lo
  */
 #define RECOVERY_CLAIM_EPOCHS 32u
 
+/* Whether the partition is so far past 'epoch' that such a claim may have come in between. */
+bool recovery_has_skipped_epochs(const struct cluster *cluster, uint32_t partition, uint32_t epoch);
+
 /* Whether the partition may have lost items since this node's snapshot had it in 'epoch'. Accepted
  * losses and claims count too. The snapshot must be of the present cluster, which has a table.
  */

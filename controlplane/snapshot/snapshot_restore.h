@@ -15,7 +15,7 @@
 /* Thread safety: none; the control thread owns it. */
 struct snapshot_restore;
 
-/* snapshot_load() has loaded the partitions of 'load->info', and the cluster was started. Later loads use the same options, which are copied.
+/* snapshot_load() has loaded the partitions of 'load->info', and the cluster was started. Later loads use the same options, which are copied. 'load->info' is borrowed.
  * kept_file_load() has loaded those of 'kept'. NULL: no memory.
  */
 struct snapshot_restore *snapshot_restore_create(const struct snapshot_load_options *load,

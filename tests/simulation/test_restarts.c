@@ -865,6 +865,88 @@ RESTART_SCENE(a_failover_to_a_restarted_node_leaves_no_dated_file, THREE_THAT_WA
 	CU_ASSERT_EQUAL(snapshot_restore_orphans(node_at(sim, 1)->snapshots->restore), 0);
 }
 
+static void restart_with_only_former_partitions(struct sim *sim, uint32_t index)
+{
+	save_rarely(sim, 300000);
+	stop(sim, index);
+	come_home(sim);
+}
+
+static bool keeps_file_at_start(struct sim *sim, uint32_t index)
+{
+	start_all(sim);
+	CU_ASSERT_EQUAL(node_at(sim, index)->snapshots->found.info.row_count, 0);
+	run_ms(sim, 15000);
+	return snapshot_restore_orphans(node_at(sim, index)->snapshots->restore) > 0;
+}
+
+RESTART_SCENE(former_partitions_are_set_aside_after_a_claim, .copies = 2, .node_count = 5)
+{
+	struct partition_claims claims;
+	uint32_t owner = 0, replica = 0, other = 0;
+
+	while (sim_node_id(owner) != scene_of(sim)->homes[0].nodes[0])
+		owner++;
+	while (sim_node_id(replica) != scene_of(sim)->homes[0].nodes[1])
+		replica++;
+	while (other == owner || other == replica)
+		other++;
+	restart_with_only_former_partitions(sim, owner);
+	sim_crash_node(sim, owner);
+	sim_crash_node(sim, replica);
+	run_ms(sim, 20000);
+	CU_ASSERT_EQUAL(sim_node_claim(node_at(sim, other), sim->now_us, 0, &claims), 0);
+	sim->is_given_up[0] = sim->is_loss_accepted[0] = true;
+	run_ms(sim, 15000);
+	CU_ASSERT(keeps_file_at_start(sim, owner));
+}
+
+RESTART_SCENE(former_partitions_are_not_set_aside_after_a_power_cut, .copies = 2)
+{
+	restart_with_only_former_partitions(sim, 1);
+	crash_all(sim);
+	CU_ASSERT_FALSE(keeps_file_at_start(sim, 1));
+}
+
+/* A replica that stops at about the same time as its owner may save the partition too. */
+static void stop_all_in_turn(struct sim *sim)
+{
+	for (uint32_t gap_ms = 50; gap_ms <= 3200; gap_ms *= 2) {
+		for (uint32_t i = 0; i < sim->node_count; i++) {
+			CU_ASSERT(sim_tell_to_stop(sim, i, HANDOVER_MS));
+			run_ms(sim, gap_ms);
+		}
+		RUN_UNTIL(sim, 10000, any_running(sim) == sim->node_count);
+		start_all(sim);
+		CU_ASSERT(sim_run_for(sim, 60 * SECOND_US, sim_is_settled));
+		run_ms(sim, 5000);
+		for (uint32_t i = 0; i < sim->node_count; i++) {
+			CU_ASSERT_EQUAL(
+				snapshot_restore_orphans(node_at(sim, i)->snapshots->restore), 0);
+		}
+	}
+}
+
+RESTART_SCENE(stops_in_turn_leave_no_dated_file, .copies = 2, .node_count = 3)
+{
+	stop_all_in_turn(sim);
+}
+
+RESTART_SCENE(stops_in_turn_leave_no_dated_file_with_three_copies, .copies = 3)
+{
+	stop_all_in_turn(sim);
+}
+
+RESTART_SCENE(stops_in_turn_leave_no_dated_file_with_one_copy, .node_count = 3)
+{
+	stop_all_in_turn(sim);
+}
+
+RESTART_SCENE(stops_in_turn_leave_no_dated_file_in_a_cache, .copies = 2, .is_cache = true)
+{
+	stop_all_in_turn(sim);
+}
+
 /* Such a row outranks the items that older files have of the partition. */
 QUIET_SCENE(a_partition_without_writes_stays_filed_until_its_owner_saves, WITH_DISKS,
 	    .node_count = 3)
@@ -956,6 +1038,12 @@ int main(void)
 		UNIT_TEST(copies_do_not_override_a_snapshot_that_was_put_back),
 		UNIT_TEST(an_awaited_node_does_not_write_its_snapshot_again),
 		UNIT_TEST(a_failover_to_a_restarted_node_leaves_no_dated_file),
+		UNIT_TEST(former_partitions_are_set_aside_after_a_claim),
+		UNIT_TEST(former_partitions_are_not_set_aside_after_a_power_cut),
+		UNIT_TEST(stops_in_turn_leave_no_dated_file),
+		UNIT_TEST(stops_in_turn_leave_no_dated_file_with_three_copies),
+		UNIT_TEST(stops_in_turn_leave_no_dated_file_with_one_copy),
+		UNIT_TEST(stops_in_turn_leave_no_dated_file_in_a_cache),
 		UNIT_TEST(a_partition_without_writes_stays_filed_until_its_owner_saves),
 		UNIT_TEST(a_partition_without_writes_stays_in_a_file_that_is_rewritten),
 		UNIT_TEST(a_move_does_not_hold_up_a_recovery),
