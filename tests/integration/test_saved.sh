@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# What was saved stays on a disk through routine operations, and the tools can read it there.
+# shellcheck source=tests/integration/traffic_lib.sh
+. "$(dirname "$0")/traffic_lib.sh"
+# shellcheck source=tests/integration/backup_lib.sh
+. "$(dirname "$0")/backup_lib.sh"
+
+form_and_save() {
+	production_form --set data.workers=2
+	numbered_items 3000 | item a import 2>"$WORK/output"
+	store_sizes a
+	wait_until 20 ctl a snapshot save >"$WORK/output" 2>&1
+}
+
+expect_all_in_files() {
+	"$GODWITCTL" snapshot export "$WORK"/{a,b,c}/snapshot >"$WORK/saved" 2>"$WORK/output"
+	expect_numbered_items 3000 "$WORK/saved"
+	expect_equal "exported items" "$(wc -l <"$WORK/saved")" 3006
+	expect_outcome 0 '^whole: 3006 items.* 64 of 64 partitions' "$GODWITCTL" snapshot check "$WORK"/{a,b,c}/snapshot
+}
+
+has_all_items() {
+	item a export kept: 2>"$WORK/output" >"$WORK/served" && [ "$(sort -u "$WORK/served" | wc -l)" = 3000 ]
+}
+
+test_saved_items_outlive_new_disks_and_a_power_cut() {
+	local node
+	form_and_save
+	for node in a b c; do
+		node_stop $node
+		rm "$WORK/$node"/snapshot*
+		production_start $node
+		await_check 60 $node
+	done
+	for node in a b c; do node_signal $node STOP; done
+	for node in a b c; do node_kill $node; done
+	expect_all_in_files
+	production_start a b c
+	wait_until 60 has_all_items
+	check_sizes b
+}
+
+test_the_tools_read_the_file_of_a_restarted_node() {
+	form_and_save
+	node_stop c
+	production_start c
+	await_check 60 a b c
+	expect_all_in_files
+	expect_match "status" "$(ctl a snapshot status)" 'c +idle +[^ ]+ +2[12] .*former partitions at c: 2[12],'
+}
+
+# The pauses are the subject: each node is told to stop while the one before still sends its clients away.
+test_stops_in_turn_leave_no_dated_file() {
+	local node
+	form_and_save
+	for node in a b c; do
+		node_signal $node TERM
+		sleep 3
+	done
+	for node in a b c; do node_end $node; done
+	expect_all_in_files
+	production_start a b c
+	await_check 60 a b c
+	wait_until 20 ctl a snapshot save >"$WORK/output" 2>&1
+	expect_equal "dated files" "$(find "$WORK"/{a,b,c} -name 'snapshot.2*')" ""
+	wait_until 20 has_all_items
+}
+
+run_tests
