@@ -56,7 +56,7 @@ static const struct option table[] = {
 	{ .key = "data.address_from_join", FIELD(OPTION_WORD, data_follows_join),
 	  .value_default = "off",
 	  .words = { { "off", false }, { "on", true } },
-	  .help = "Whether `data.address: auto` is this host's own entry of `cluster.join`. If that entry is a name, it is also the default of `resp.cluster_advertise`. A host without an entry takes the address from which it reaches the listed ones. If that fails too, the node warns, and `auto` has its usual meaning. Each name's DNS lookup may take an equal share of 5 s." },
+	  .help = "Whether `data.address: auto` is this host's own entry of `cluster.join`. If that entry is a name, it is also the default of `resp.cluster_advertise`. A host without an entry takes the address from which it reaches the listed ones. If that fails too, the node warns, and `auto` has its usual meaning. Each name's DNS lookup may take an equal share of 5 s. Names that do not resolve are looked up again while the node runs." },
 	{ .key = "data.gateway", FIELD(OPTION_IPV4, data_gateway), .value_default = "none",
 	  .words = { { "none", OPTION_NONE } },
 	  .help = "Router to other nodes outside the data network. With a /31 or /32 address it may be outside that network itself. `socket` and shared `af_xdp` ports use the host's routes instead." },
