@@ -18,7 +18,7 @@ STAGES = $(CHECK_STAGES) $(if $(filter check-release,$@),$(RELEASE_STAGES))
 check: ## run each case once, and the quick ones under ASan too, except those that have passed (root; FORCE=1: all; STAGES="model check-abi": some)
 check-release: ## run `make check`, and all that only a release needs: the other sanitized tests, other systems and containers (root; several hours)
 check check-release:
-	@[ -n "$(HAS_RELEASE)" ] || { echo "make check needs the last release, $(RELEASE_COMMIT): run git fetch --unshallow" >&2; exit 1; }
+	@[ -n "$(HAS_RELEASE)" ] || { echo "make check needs the last release, $(RELEASE_COMMIT): use a git clone, and run git fetch --unshallow if it is shallow" >&2; exit 1; }
 	scripts/install-deps check
 	@! tests/integration/missing-ability | grep . >&2
 	@$(MAKE) --no-print-directory outdate-objects

@@ -58,9 +58,9 @@ class Record:
         return self.folder / fingerprint([self.key, name], self.own_files(name, sources))
 
     def outcomes(self, name: str, sources: tuple[str, ...]) -> list[str]:
-        """Returns 'ok' or 'FAIL' for each try with these inputs, the last try last."""
+        """Returns 'ok' or 'FAIL' for each try with these inputs, the last try last. Damaged lines count as no try."""
         file = self.file_of(name, sources)
-        return [line.split()[0] for line in file.read_text(encoding="utf-8").splitlines()] if file.exists() else []
+        return re.findall("^(ok|FAIL) ", file.read_text(encoding="utf-8", errors="replace"), re.M) if file.exists() else []
 
     def add(self, name: str, sources: tuple[str, ...], line: str) -> None:
         """Adds a try, unless an input has changed since the stage began. The programs might then have been built from other sources."""

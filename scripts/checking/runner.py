@@ -167,6 +167,7 @@ class Runner:
 def run_jobs(jobs: Iterable[Job], at_once: int, may_be_empty: bool = False) -> int:
     """Runs the jobs in their order, and returns the exit code. An interrupt ends what runs, and waits until it has cleaned up."""
     os.environ.pop("PYTHONPATH", None)  # It only served to find this package.
+    signal.pthread_sigmask(signal.SIG_SETMASK, [])  # The tests would inherit the signals that the caller has blocked.
     runner, waiting = Runner(), iter(jobs)
     for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
         if signal.getsignal(number) != signal.SIG_IGN:

@@ -78,6 +78,8 @@ def job_of(argument: str, select: str, cases: list[str]) -> Job:
         refuse(f"there is no suite {suite}: give its path from the top of the checkout")
     if own:
         names = [f"{pathlib.Path(suite).stem}/{case}" for case in own.split(",")]
+        if unknown := set(names).difference(names_in(suite)):
+            refuse(f"there is no case {min(unknown)}: `grep ^test_ {suite}` lists the cases")
     elif cases:
         names = [name for case in cases for name in names_in(suite) if name.endswith(f"/{case}")]
     else:

@@ -36,6 +36,13 @@ class Resume(Checkout):
         self.assertEqual(self.made("echo 'echo 3 skipped' >.git/step; TMPDIR=/no/folder make check"), ["model"])
         self.assertRegex(self.said, r"all +ok .* 3\n")
 
+    def test_an_interrupt_ends_the_check_although_its_stage_survives_it(self):
+        check = "exec env --default-signal=INT scripts/run-tests --stages model check-docs"
+        self.assertEqual(self.made(f"echo kill -INT $$ >.git/step; {check}", 130), ["model"])
+
+    def test_a_dry_run_claims_no_result(self):
+        self.assertNotIn("ok", self.shell("make -n check").split())
+
     def test_other_flags_compile_the_objects_again(self):
         (self.top / "Makefile").write_text(f"BUILD = build\ninclude {TOP}/scripts/checks.mk\n.SECONDARY:\n"
                                            "build/code.o: code.c; @echo made it; touch $@\n")

@@ -48,6 +48,15 @@ class Runner(Checkout):
         self.assertEqual(self.ran("make check", a="true"), "a")
         self.assertIn("passed only at a second try: test_one/test_a\nstage", self.said)
 
+    def test_a_damaged_record_repeats_its_case(self):
+        damage = r"""for file in $(find build/green -type f); do printf '\n\377\n' >$file; done"""
+        self.assertEqual(self.ran(f"make check; {damage}; find build/green -maxdepth 1 -type f -delete; make check"), "abcabc")
+
+    def test_a_program_has_no_blocked_signal(self):
+        show = "exec grep -qP '^SigBlk:\\s+0+$' /proc/self/status"
+        (self.top / "tests/unit/test_u.py").write_text(f"#!/bin/bash\necho unit: 1 tests\n{show}\n")
+        self.shell("env --block-signal=USR2 scripts/run-units tests/unit/test_u.py")
+
     def test_a_second_try_is_named_in_every_later_run(self):
         for cases in "abca", "":
             self.assertEqual(self.ran("make check", a="rm .git/a; false"), cases)
@@ -92,6 +101,7 @@ class Runner(Checkout):
         for groups in "quick slow", "all-1/2 all-2/2", "quick 1/2 2/2":
             self.assertEqual(sorted(self.ran(f"for group in {groups}; do SELECT=$group make cases; done; true")), list("abc"))
         self.assertIn("there is no case test_typo", self.shell("CASES='test_a test_typo' tests/integration/run", 2))
+        self.assertIn("there is no case test_one/test_typo", self.shell("tests/integration/run tests/integration/test_one.sh:test_typo", 2))
 
     def test_a_case_sees_nothing_of_the_terminal(self):
         terminal = ("mkdir -p 'a b'; umask 077; ulimit -Sn 99; export LANG=de_DE.UTF-8 LC_NUMERIC=de_DE.UTF-8 TZ=Asia/Tokyo HOME=$PWD "
