@@ -160,15 +160,19 @@ static bool choose_between(const struct cluster *cluster, struct group a, struct
 /* Whoever is in all bad pairs is in any one of them, so one pair gives all candidates. */
 static struct group choose(const struct cluster *cluster)
 {
-	struct group chosen = { 0 };
+	struct group chosen = { 0 }, a = { 0 }, b = { 0 };
 	struct walk walk = { 0 };
 	const struct node *first;
 
-	if (!walk_next(cluster, &walk) ||
-	    choose_between(cluster, (struct group){ .id = walk.ends[0]->id },
-			   (struct group){ .id = walk.ends[1]->id }, &chosen) ||
-	    choose_between(cluster, group_around(cluster, walk.ends[0]),
-			   group_around(cluster, walk.ends[1]), &chosen))
+	if (!walk_next(cluster, &walk))
+		return chosen;
+	a.id = walk.ends[0]->id;
+	b.id = walk.ends[1]->id;
+	if (choose_between(cluster, a, b, &chosen))
+		return chosen;
+	a = group_around(cluster, walk.ends[0]);
+	b = group_around(cluster, walk.ends[1]);
+	if (choose_between(cluster, a, b, &chosen))
 		return chosen;
 	first = find_first(cluster, NULL);
 	return rank_absence(cluster, first) > 0 ? group_around(cluster, first) : chosen;
