@@ -166,10 +166,10 @@ test_without_root_cases_are_counted_as_skipped() {
 	make_clone
 	touch "$WORK/clone/build/"{godwitd,libgodwit.so,tests/shapes/memif_cable,tests/shapes/stock_buffers.so}
 	mkdir "$WORK/clone/dataplane/client/python"
-	fake make 'if [ "$2" = shapes ]; then tests/shapes/run; else tests/integration/run tests/integration/test_items.sh:test_a,test_b; fi'
+	fake make 'if [ "$2" = shapes ]; then tests/shapes/run; else tests/integration/run tests/integration/test_items.sh:test_values_are_stored_and_read,test_items_expire; fi'
 	expect_equal "exit code" "$(code_of as_user scripts/run-tests integration shapes)" 0
 	expect_match "output" "$(cat "$WORK/output")" \
-		'skip test_items/test_b: cannot make a network.*.2 skipped.*skip shapes.* [1-9][0-9]+ skipped: cannot .*sudo make test.*.[1-9][0-9]+ skipped.0 passed, 0 failed$'
+		'skip test_items/test_items_expire: cannot make a network.*.2 skipped.*skip shapes.* [1-9][0-9]+ skipped: cannot .*sudo make test.*.[1-9][0-9]+ skipped.0 passed, 0 failed$'
 	expect_equal "exit code in CI" "$(code_of as_user env FORBID_SKIPS=1 scripts/run-tests integration)" 1
 	expect_match "output in CI" "$(cat "$WORK/output")" 'must not skip a case.*0 passed, 2 failed$'
 	expect_match "the reason for root in a container" \
