@@ -188,14 +188,14 @@ static const struct finding_kind {
 	{ "secret_file_unusable", "advice",
 	  "A changed file with secrets cannot be used, so its former content stays in force.",
 	  "Repair the file before the node's next start." },
-	{ "sessions_full", "problem",
-	  "A member refuses new clients, because all its sessions are in use.",
-	  "Let programs keep their handle open, or raise `data.sessions`." },
 	{ "seed_no_member", "notice",
 	  "A member without a file of votes has a host in `cluster.join` that is no member. After "
 	  "a "
 	  "restart of all nodes, the cluster would wait for that host.",
 	  "Set `cluster.votes_file`, or correct the list. Then restart the nodes in turn." },
+	{ "sessions_full", "problem",
+	  "A member refuses new clients, because all its sessions are in use.",
+	  "Let programs keep their handle open, or raise `data.sessions`." },
 	{ "settings_differ", "varies",
 	  "An option differs between members. That is a problem for `storage.mode`, "
 	  "`cluster.probe_ms` and `cluster.auto_rebalance`, and advice for others.",
