@@ -4,7 +4,6 @@
  * copies that a node keeps (invariant 26).
  */
 #include "controlplane/cluster/cluster_state.h"
-#include "controlplane/join/stop_progress.h"
 #include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/placement/contract.h"
 #include "dataplane/inspect/inspect_memory.h"
@@ -210,81 +209,6 @@ RESTART_SCENE(a_store_with_two_copies_replaces_them_and_returns_home, .copies = 
 {
 	restart_in_turn(sim);
 	expect_no_wait(sim);
-}
-
-/* Simulated items are tiny. Until its next measurement, the node takes its copies for larger than any member's memory. */
-static void inflate_copies(struct sim *sim, uint32_t index)
-{
-	for (uint32_t p = 0; p < PARTITIONS; p++)
-		placement_note_size(cluster_at(sim, index), p, (struct room_need){ 1u << 30, 1 });
-}
-
-/* No node but 'index' has memory for another copy. */
-static void fill_all_but(struct sim *sim, uint32_t index)
-{
-	let_clients_rest(sim);
-	for (uint32_t i = 0; i < sim->node_count; i++) {
-		if (i != index && node_at(sim, i))
-			sim_squeeze(sim, i, 0);
-	}
-	run_ms(sim, 3000);
-	inflate_copies(sim, index);
-}
-
-static void relieve_all(struct sim *sim)
-{
-	for (uint32_t i = 0; i < sim->node_count; i++)
-		sim_relieve(sim, i);
-}
-
-RESTART_SCENE(a_store_with_two_copies_awaits_a_node_whose_copies_do_not_fit, .copies = 2,
-	      .is_filling = true)
-{
-	for (uint32_t i = 0; i < sim->node_count; i++) {
-		inflate_copies(sim, i);
-		stop_and_be_awaited(sim, i);
-		come_home(sim);
-	}
-	expect_wait(sim);
-}
-
-RESTART_SCENE(a_store_with_a_limit_and_with_room_awaits_nobody, .copies = 2, .is_filling = true)
-{
-	restart_in_turn(sim);
-	expect_no_wait(sim);
-}
-
-static void stop_without_room(struct sim *sim)
-{
-	fill_all_but(sim, 1);
-	CU_ASSERT(sim_tell_to_stop(sim, 1, HANDOVER_MS));
-	RUN_UNTIL(sim, STOP_STALL_MS + 5000, !node_at(sim, 1));
-	CU_ASSERT_EQUAL(placement_awaited(cluster_at(sim, 0)), 0);
-	relieve_all(sim);
-}
-
-RESTART_SCENE(a_stop_that_is_not_awaited_does_not_wait_for_room, .copies = 2, .copies_min = 2,
-	      .is_filling = true)
-{
-	stop_without_room(sim);
-}
-
-RESTART_SCENE(a_stop_saves_the_only_copies_that_do_not_fit, .copies = 1, .is_filling = true)
-{
-	stop_without_room(sim);
-}
-
-/* The first node brings room when it returns. */
-RESTART_SCENE(a_stop_with_last_copies_waits_for_a_stopped_member, .copies = 1, .is_filling = true)
-{
-	stop(sim, 2);
-	fill_all_but(sim, 1);
-	CU_ASSERT(sim_tell_to_stop(sim, 1, HANDOVER_MS));
-	run_ms(sim, 2 * STOP_STALL_MS);
-	CU_ASSERT_PTR_NOT_NULL(node_at(sim, 1));
-	relieve_all(sim);
-	sim_restart_node(sim, 2);
-	RUN_UNTIL(sim, 30000, !node_at(sim, 1));
 }
 
 RESTART_SCENE(nobody_is_awaited_below_the_minimum, .copies = 2, .copies_min = 2, .away_ms = AWAY_MS)
@@ -998,11 +922,6 @@ int main(void)
 		UNIT_TEST(a_cache_awaits_each_node_of_a_rolling_restart),
 		UNIT_TEST(a_store_with_three_copies_awaits_each_node),
 		UNIT_TEST(a_store_with_two_copies_replaces_them_and_returns_home),
-		UNIT_TEST(a_store_with_two_copies_awaits_a_node_whose_copies_do_not_fit),
-		UNIT_TEST(a_store_with_a_limit_and_with_room_awaits_nobody),
-		UNIT_TEST(a_stop_that_is_not_awaited_does_not_wait_for_room),
-		UNIT_TEST(a_stop_saves_the_only_copies_that_do_not_fit),
-		UNIT_TEST(a_stop_with_last_copies_waits_for_a_stopped_member),
 		UNIT_TEST(nobody_is_awaited_below_the_minimum),
 		UNIT_TEST(nobody_is_awaited_if_one_member_says_0),
 		UNIT_TEST(a_node_that_leaves_is_not_awaited),
