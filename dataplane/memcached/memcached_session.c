@@ -536,7 +536,8 @@ static bool act_flush(struct memcached_session *session, const struct memcached_
 	if (command->expiry > 0)
 		delay = expiry_of(session, command->expiry);
 	session->is_flushing = true;
-	session->flush_expiry = command->expiry;
+	session->flush_expiry =
+		command->expiry > 0 ? (uint32_t)RTE_MIN(command->expiry, (int64_t)UINT32_MAX) : 0;
 	for (; session->step < host->partition_count; session->step++) {
 		struct plan plan = plan_of(command, WIRE_FLUSH);
 

@@ -39,6 +39,8 @@ struct memcached_session {
 	bool has_tried_set;
 	/* An error has replaced the reply to a get of many keys, so its remaining keys get none. */
 	bool is_broken;
+	/* This is the delay that the client has given to the current flush_all, or 0. */
+	uint32_t flush_expiry;
 	/* This receives the large value that the client is sending, or is NULL. No later command
 	 * begins before all its bytes are here.
 	 */
@@ -56,8 +58,6 @@ struct memcached_session {
 	 * wait.
 	 */
 	uint32_t step;
-	/* This is the delay that the client has given to the current flush_all. */
-	int64_t flush_expiry;
 	int64_t aside_ttl_s;
 	/* This is the progress of a listing of keys. No later command begins while it is open. */
 	struct memcached_listing listing;
