@@ -36,6 +36,7 @@ void cluster_publish(struct cluster *cluster)
 	const struct route_view view = { .owners = cluster_owners(cluster),
 					 .membership = cluster_members(cluster),
 					 .held = &served,
+					 .cluster_id = gossip_cluster_id(cluster->gossip),
 					 .is_serving = cluster_is_serving(cluster),
 					 .turns_away = cluster->intent.turns_away,
 					 .is_long_fenced = cluster_sends_clients_away(cluster),
@@ -66,6 +67,7 @@ int cluster_publish_nothing(struct cluster *cluster)
 	struct route_view view = { .owners = owners,
 				   .membership = cluster_members(cluster),
 				   .held = &none,
+				   .cluster_id = gossip_cluster_id(cluster->gossip),
 				   .keys = &cluster->config.keys };
 	struct route_table *table;
 

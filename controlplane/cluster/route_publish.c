@@ -124,6 +124,7 @@ static struct route_table *make(const struct route_view *view, struct route_node
 	if (!table)
 		return NULL;
 	table->map_version = (uint32_t)cluster_table_map_version(view->owners);
+	table->cluster_id = view->cluster_id;
 	table->turns_away = view->turns_away;
 	table->is_long_fenced = view->is_long_fenced;
 	table->has_replicas = view->has_replicas;

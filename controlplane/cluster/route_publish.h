@@ -19,6 +19,7 @@ struct route_view {
 	 * of it had.
 	 */
 	const struct partition_set *held;
+	uint64_t cluster_id;              /* see route_table.h */
 	bool is_serving;                  /* false: fenced, or not a member (any more) */
 	bool turns_away;                  /* see route_table.h */
 	bool is_long_fenced;              /* likewise */

@@ -25,7 +25,7 @@ static void send_hello(struct godwit *client, struct client_session *session)
 	size_t size = WIRE_HELLO_SIZE;
 	struct wire_header header = { .kind = WIRE_HELLO, .map_version = client->map.version };
 	struct wire_hello hello = { session->nonce, session->challenge,
-				    (uint32_t)(client->timeout_us / 1000), true, true };
+				    (uint32_t)(client->timeout_us / 1000), true, true, false };
 
 	wire_header_write(bytes, &header);
 	wire_hello_write(bytes + WIRE_HEADER_SIZE, &hello);

@@ -90,6 +90,7 @@ struct route_table *route_table_copy(const struct route_table *table)
 	copy->is_cache = table->is_cache;
 	copy->has_replicas = table->has_replicas;
 	copy->asynchronous_until_ms = table->asynchronous_until_ms;
+	copy->cluster_id = table->cluster_id;
 	copy->secrets = table->secrets;
 	memcpy(copy->is_lost, table->is_lost, partition_count * sizeof(*table->is_lost));
 	memcpy(copy->nodes, table->nodes, table->node_count * sizeof(*table->nodes));

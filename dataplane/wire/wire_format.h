@@ -51,7 +51,8 @@ enum wire_kind {
 
 /* HELLO and HELLO_REPLY have a body of the same size, so an answer is never longer than the question.
  *
- * HELLO:       0 client_nonce u64 | 8 challenge u64 (0 at first) | 16 repeat_ms u32 | 20 takes_segments u8 | 21 knows_slots u8 | 22 zeros
+ * HELLO:       0 client_nonce u64 | 8 challenge u64 (0 at first) | 16 repeat_ms u32 | 20 takes_segments u8 | 21 knows_slots u8 |
+ *              22 wants_cluster u8 | 23 zeros
  * HELLO_REPLY: 0 client_nonce u64 | 8 challenge u64 | 16 stage u8 | 17 version_max u8 | 18 worker_count u16 |
  *              20 partition_count u16 | 22 value_size_max u16 | 24 datagram_size_max u32 (UDP payload bytes) |
  *              28 boot_id u64 | 36 base_port u16 | 38 worker_index u16 | 40 replay_window u32 (sequences) |

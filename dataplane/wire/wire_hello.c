@@ -12,6 +12,7 @@ enum hello_offset {
 	AT_REPEAT_MS = 16,      /* HELLO */
 	AT_TAKES_SEGMENTS = 20, /* HELLO */
 	AT_KNOWS_SLOTS = 21,    /* HELLO */
+	AT_WANTS_CLUSTER = 22,  /* HELLO */
 	AT_STAGE = 16,
 	AT_VERSION_MAX = 17,
 	AT_WORKER_COUNT = 18,
@@ -39,6 +40,7 @@ void wire_hello_write(uint8_t *body, const struct wire_hello *hello)
 	wire_put_u32(body + AT_REPEAT_MS, hello->repeat_ms);
 	body[AT_TAKES_SEGMENTS] = hello->takes_segments;
 	body[AT_KNOWS_SLOTS] = hello->knows_slots;
+	body[AT_WANTS_CLUSTER] = hello->wants_cluster;
 }
 
 bool wire_hello_read(const uint8_t *body, size_t size, struct wire_hello *hello)
@@ -50,6 +52,7 @@ bool wire_hello_read(const uint8_t *body, size_t size, struct wire_hello *hello)
 	hello->repeat_ms = wire_get_u32(body + AT_REPEAT_MS);
 	hello->takes_segments = body[AT_TAKES_SEGMENTS] == 1;
 	hello->knows_slots = body[AT_KNOWS_SLOTS] == 1;
+	hello->wants_cluster = body[AT_WANTS_CLUSTER] == 1;
 	return true;
 }
 

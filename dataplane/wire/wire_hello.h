@@ -15,7 +15,20 @@ struct wire_hello {
 	uint32_t repeat_ms;    /* a request is sent again for so long; 0 = WIRE_RETRANSMIT_MS_MAX */
 	bool takes_segments;
 	bool knows_slots;
+	/* The reply's header is to have the cluster's tag in place of the sequence. */
+	bool wants_cluster;
 };
+
+/* A tag names a cluster in 32 bits. Nodes up to release 0.6.0 tell none, and echo the sequence 0. */
+#define WIRE_CLUSTER_UNTOLD 0u
+/* A node tells this until it is a member of a cluster. */
+#define WIRE_CLUSTER_NONE_YET 1u
+
+/* Returns the tag of the cluster with this id, which is 0 at a node that is no member yet. */
+static inline uint32_t wire_cluster_tag(uint64_t cluster_id)
+{
+	return cluster_id ? (uint32_t)cluster_id | 0x80000000u : WIRE_CLUSTER_NONE_YET;
+}
 
 /* This bit of 'features' says that the port of the answering worker holds a megabyte of requests. */
 #define WIRE_HELLO_HAS_ROOM 0x80000000u

@@ -99,6 +99,7 @@ local f = {
 	repeat_ms = ProtoField.uint32("godwit.repeat_ms", "Repeats requests for (ms)"),
 	takes_segments = ProtoField.uint8("godwit.takes_segments", "Takes segments"),
 	knows_slots = ProtoField.uint8("godwit.knows_slots", "Knows slots"),
+	wants_cluster = ProtoField.uint8("godwit.wants_cluster", "Wants the cluster's tag"),
 	stage = ProtoField.uint8("godwit.stage", "Stage", base.DEC, STAGES),
 	version_max = ProtoField.uint8("godwit.version_max", "Highest protocol version"),
 	workers = ProtoField.uint16("godwit.workers", "Workers"),
@@ -325,7 +326,8 @@ end
 local bodies = {}
 
 function bodies.HELLO(tvb, tree)
-	add_all(tree, tvb, HEADER_SIZE, { { f.nonce, 8 }, { f.challenge, 8 }, { f.repeat_ms, 4 }, { f.takes_segments, 1 }, { f.knows_slots, 1 } })
+	add_all(tree, tvb, HEADER_SIZE, { { f.nonce, 8 }, { f.challenge, 8 }, { f.repeat_ms, 4 }, { f.takes_segments, 1 }, { f.knows_slots, 1 },
+		{ f.wants_cluster, 1 } })
 	return tvb(HEADER_SIZE + 8, 8):uint64() == UInt64(0, 0) and "first" or "with the challenge"
 end
 

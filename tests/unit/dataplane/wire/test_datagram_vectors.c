@@ -100,7 +100,7 @@ static void add_reply(struct datagram *made, enum wire_opcode opcode, enum wire_
 static void hello_vector(void)
 {
 	struct wire_header header = { .kind = WIRE_HELLO };
-	struct wire_hello hello = { 0x1122334455667788, 0, 0, false, true };
+	struct wire_hello hello = { 0x1122334455667788, 0, 0, false, true, false };
 	struct datagram made = { .size = WIRE_HEADER_SIZE + WIRE_HELLO_BODY_SIZE };
 
 	wire_header_write(made.bytes, &header);

@@ -11,7 +11,7 @@
 static void hello_goes_there_and_back(void)
 {
 	struct wire_hello hello = { 0x0102030405060708, 0x1112131415161718, 0x21222324, false,
-				    false },
+				    false, false },
 			  got = { 0 };
 	uint8_t body[WIRE_HELLO_BODY_SIZE];
 
@@ -24,6 +24,11 @@ static void hello_goes_there_and_back(void)
 	CU_ASSERT_EQUAL(wire_get_u32(body + 16), 0x21222324);
 	for (size_t i = 20; i < sizeof(body); i++)
 		CU_ASSERT_EQUAL(body[i], 0);
+	CU_ASSERT_FALSE(got.wants_cluster);
+	hello.wants_cluster = true;
+	wire_hello_write(body, &hello);
+	CU_ASSERT_EQUAL(body[22], 1);
+	CU_ASSERT_TRUE(wire_hello_read(body, sizeof(body), &got) && got.wants_cluster);
 }
 
 static void hello_reply_stands_as_drawn(void)

@@ -114,7 +114,7 @@ static uint8_t greet(const uint8_t *from, uint64_t *challenge)
 
 	wire_header_write(hello.payload, &(struct wire_header){ .kind = WIRE_HELLO });
 	wire_hello_write(hello.payload + WIRE_HEADER_SIZE,
-			 &(struct wire_hello){ 5, *challenge, 0, false, false });
+			 &(struct wire_hello){ 5, *challenge, 0, false, false, false });
 	if (!pass(&client, from, 0, &hello, from))
 		return 0;
 	wire_hello_reply_read(answer.payload + WIRE_HEADER_SIZE, WIRE_HELLO_BODY_SIZE, &reply);
