@@ -68,6 +68,16 @@ void cluster_announce_endpoints(struct cluster *cluster, const struct client_end
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }
 
+void cluster_announce_login(struct cluster *cluster, const struct client_endpoint *login)
+{
+	struct node self = *gossip_self(cluster->gossip);
+
+	if (client_endpoint_equals(&self.login, login))
+		return;
+	self.login = *login;
+	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+}
+
 void cluster_set_load(struct cluster *cluster, const struct node_load *load)
 {
 	struct node self = *gossip_self(cluster->gossip);

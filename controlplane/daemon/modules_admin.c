@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Starts and stops what serves the operator: the watches and the HTTP server with its routes. */
+#include <rte_common.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/sysinfo.h>
+#include <unistd.h>
 
 #include "controlplane/admin/routes/admin_routes.h"
 #include "controlplane/admin/routes/cluster_routes.h"
@@ -63,6 +65,33 @@ static uint32_t find_traits(const struct daemon *daemon)
 	return traits;
 }
 
+/* Tells the other members where clients log in at this node, so that their tickets can name it.
+ * The host is the first name of this node that its certificate has, because a client accepts no other.
+ */
+static void announce_login(struct daemon *daemon)
+{
+	const struct node *self = cluster_self(daemon->cluster);
+	const struct node_address *listener = &daemon->options->admin_tls_listen;
+	char address[NODE_ADDRESS_TEXT_SIZE], machine[CLIENT_HOST_SIZE] = "";
+	const char *hosts[] = { address, self->endpoints[CLIENT_WITH_TLS].host, machine,
+				self->name };
+	struct client_endpoint login = { .port = 0 };
+
+	if (!daemon->secrets.tls || listener->port == 0)
+		return;
+	node_address_format_host(node_address_is_wildcard(listener) ? &self->control : listener,
+				 address);
+	gethostname(machine, sizeof(machine) - 1);
+	for (size_t i = 0; i < RTE_DIM(hosts) && login.port == 0; i++) {
+		if (hosts[i][0] && client_host_is_valid(hosts[i]) &&
+		    tls_context_names_host(daemon->secrets.tls, hosts[i])) {
+			snprintf(login.host, sizeof(login.host), "%s", hosts[i]);
+			login.port = listener->port;
+		}
+	}
+	cluster_announce_login(daemon->cluster, &login);
+}
+
 static void sample(void *context)
 {
 	struct daemon *daemon = context;
@@ -76,6 +105,7 @@ static void sample(void *context)
 	request_log_look(daemon->inspection.log);
 	front_daemon_look(daemon->front);
 	secrets_reload_look(&daemon->secrets);
+	announce_login(daemon);
 	tell_manager(daemon);
 }
 
@@ -105,6 +135,7 @@ static int start_watch(struct daemon *daemon, char *error)
 	snprintf(error, ERROR_SIZE, "out of memory");
 	if (control_loop_every(daemon->loop, SAMPLE_INTERVAL_MS, sample, daemon) != 0)
 		return -1;
+	announce_login(daemon);
 	return watch_daemon_init(&daemon->watches, &options);
 }
 

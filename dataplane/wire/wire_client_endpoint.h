@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Describes where Redis' cluster clients reach a member. Each member announces that to the others.
- * The functions touch only their arguments, so any thread may call them.
+/* Describes where Redis' cluster clients reach a member, or where a client logs in. Each member
+ * announces that to the others. The functions touch only their arguments, so any thread may call
+ * them.
  */
 #ifndef DATAPLANE_WIRE_WIRE_CLIENT_ENDPOINT_H
 #define DATAPLANE_WIRE_WIRE_CLIENT_ENDPOINT_H

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "controlplane/admin/number_json.h"
 #include "controlplane/admin/routes/inspection_parts.h"
 #include "controlplane/util/printable.h"
 #include "dataplane/crypto/crypto_client_access.h"
@@ -17,6 +18,8 @@
 #define PATH_SECURITY "/v1/security"
 #define PATH_SECURITY_HERE "/v1/security/local"
 #define DAY_S 86400
+/* With more, the answer might not fit the buffer of libgodwit-tls. */
+#define TICKET_LOGINS_MAX 16u
 #define USERS_DIGEST "users_digest"
 
 /* A path in the text may have any bytes, which JSON could not carry. */
@@ -337,16 +340,51 @@ static void handle_all(void *context, const struct admin_request *request,
 	inspection_ask_all(routes->inspection, &about, report_here(routes), reply);
 }
 
-static void issue_ticket(const struct dataplane *dataplane, const struct user *user,
+static void add_login(json_t *logins, const struct member *member)
+{
+	const struct client_endpoint *login = &member->node.login;
+	char text[CLIENT_HOST_SIZE + sizeof("[]:65535")];
+
+	if (login->port != 0 && json_array_size(logins) < TICKET_LOGINS_MAX)
+		json_array_append_new(logins,
+				      json_string(node_address_join(login->host, login->port, text,
+								    sizeof(text))));
+}
+
+/* Lists where a client can get its next ticket. The members that stay come first. The order begins at
+ * random, so that the clients of a large cluster know different members.
+ */
+static json_t *list_logins(const struct cluster *cluster)
+{
+	const struct membership *members = cluster_members(cluster);
+	const uint32_t end = membership_index_end(members), first = randombytes_uniform(end);
+	json_t *logins = json_array();
+
+	for (int stays = 1; stays >= 0; stays--) {
+		for (uint32_t i = 0; i < end; i++) {
+			const struct member *member = membership_at(members, (first + i) % end);
+
+			if (member && member_may_serve_again(member) &&
+			    member_stays(member) == stays)
+				add_login(logins, member);
+		}
+	}
+	return logins;
+}
+
+static void issue_ticket(const struct inspection *inspection, const struct user *user,
 			 uint32_t lifetime_s, struct admin_reply *reply)
 {
 	struct ticket ticket = { .proof = user->proof };
 	uint8_t sealed[TICKET_SIZE];
 
-	if (dataplane_issue_ticket(dataplane, lifetime_s, &ticket, sealed))
-		reply->json = json_pack("{ss si so so}", "user", user->name, "lifetime_s",
-					lifetime_s, "ticket", hex_of(sealed, sizeof(sealed)),
-					"secret", hex_of(ticket.secret, sizeof(ticket.secret)));
+	if (dataplane_issue_ticket(inspection->dataplane, lifetime_s, &ticket, sealed))
+		reply->json =
+			json_pack("{ss si so so so so}", "user", user->name, "lifetime_s",
+				  lifetime_s, "ticket", hex_of(sealed, sizeof(sealed)), "secret",
+				  hex_of(ticket.secret, sizeof(ticket.secret)), "cluster_id",
+				  hex_json(gossip_cluster_id(cluster_gossip(inspection->cluster))),
+				  "logins", list_logins(inspection->cluster));
 	sodium_memzero(&ticket, sizeof(ticket));
 }
 
@@ -368,8 +406,7 @@ static void handle_ticket(void *context, const struct admin_request *request,
 		admin_reply_error(reply, 400, "expected nothing, or lifetime_s from 1 to %u",
 				  TICKET_LIFETIME_S_MAX);
 	else
-		issue_ticket(routes->inspection->dataplane, request->user, (uint32_t)lifetime_s,
-			     reply);
+		issue_ticket(routes->inspection, request->user, (uint32_t)lifetime_s, reply);
 }
 
 const struct admin_route security_routes[] = {
