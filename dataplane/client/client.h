@@ -6,6 +6,8 @@
 #define DATAPLANE_CLIENT_CLIENT_H
 
 #include "dataplane/client/client_address.h"
+#include "dataplane/client/client_collect.h"
+#include "dataplane/client/client_known.h"
 #include "dataplane/client/client_login.h"
 #include "dataplane/client/client_map.h"
 #include "dataplane/client/client_operation.h"
@@ -59,6 +61,7 @@ struct godwit {
 	struct client_socket socket;
 	struct client_joiner *joiner;
 	uint32_t cut_number; /* of the next datagram in segments */
+	struct client_known known;
 	struct client_seeds seeds;
 	struct client_login login;
 	uint32_t greeted;  /* seeds and nodes so far, to go on from there */
@@ -83,6 +86,7 @@ struct godwit {
 	uint32_t parts_max;     /* under way for each value; 0 without client_transfer_follow_progress() */
 	uint32_t upload_number; /* of the last one */
 
+	struct client_collector collector;
 	struct client_ping ping;
 	struct client_value *values; /* of the last blocking call */
 	/* The next value is copied here, if it has at most 'value_room' bytes. */
@@ -111,8 +115,15 @@ enum godwit_status client_open_sealed(struct godwit **client, const char *seeds,
 				      const struct client_world *world,
 				      struct godwit_security *security);
 
-/* In a child process: ends what the parent had under way, and begins anew with a socket of its own. */
-void client_renew_after_fork(struct godwit *client);
+/* godwit_cluster_open() likewise. */
+enum godwit_status client_open_in(struct godwit **client, struct godwit_cluster *cluster,
+				  const struct godwit_options *options,
+				  const struct client_world *world);
+
+/* Each call that may send begins with this. It reads the clock, and takes over what other handles
+ * have learned. In a child process it ends what the parent had under way, and opens a new socket.
+ */
+void client_begin_call(struct godwit *client);
 
 /* Accepts an operation like godwit_submit(); without a callback 'context' is a struct godwit_result
  * to be filled, and the operation counts in client->blocked.

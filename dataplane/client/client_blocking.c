@@ -66,8 +66,7 @@ static size_t run(struct godwit *client, describe_operation *describe, const voi
 			results[i] = (struct godwit_result){ .status = GODWIT_INVALID_ARGUMENT };
 		return 0;
 	}
-	client_renew_after_fork(client);
-	client_now_us(client);
+	client_begin_call(client);
 	for (size_t i = 0; i < count; i++) {
 		struct godwit_operation operation = { 0 };
 		enum godwit_status status;

@@ -24,8 +24,12 @@ static void send_hello(struct godwit *client, struct client_session *session)
 	uint8_t bytes[CLIENT_KEY_HELLO_SIZE_MAX];
 	size_t size = WIRE_HELLO_SIZE;
 	struct wire_header header = { .kind = WIRE_HELLO, .map_version = client->map.version };
-	struct wire_hello hello = { session->nonce, session->challenge,
-				    (uint32_t)(client->timeout_us / 1000), true, true, false };
+	const struct wire_hello hello = { .client_nonce = session->nonce,
+					  .challenge = session->challenge,
+					  .repeat_ms = (uint32_t)(client->timeout_us / 1000),
+					  .takes_segments = true,
+					  .knows_slots = true,
+					  .wants_cluster = true };
 
 	wire_header_write(bytes, &header);
 	wire_hello_write(bytes + WIRE_HEADER_SIZE, &hello);
@@ -121,7 +125,7 @@ static bool open_session(struct godwit *client, struct client_session *session,
 	uint64_t begin_us = restarted_us(client, session, grant);
 
 	if (!session->ring)
-		session->ring = calloc(CLIENT_SPAN_MAX, sizeof(session->ring[0]));
+		session->ring = calloc(CLIENT_SPAN_MAX, sizeof(struct client_request *));
 	if (!session->ring)
 		return false;
 	session->id = header->session_id;
@@ -152,6 +156,7 @@ static bool open_session(struct godwit *client, struct client_session *session,
 	session->stamp_us = session->hello_first_us;
 	session->state = CLIENT_SESSION_OPEN;
 	client->is_refused = false;
+	client_known_on_grant(client, session, header->sequence);
 	client->stats.sessions_opened++;
 	client_path_init(client, session);
 	if (client->map.partition_count == 0)
@@ -183,6 +188,17 @@ static bool is_needed(const struct godwit *client, const struct client_session *
 		(client->fetch.is_wanted || client->now_us < client->fetch.greet_until_us));
 }
 
+/* The map is probably old. Writes that wait for this handshake are left to the node's successor, as
+ * they are when a node does not answer.
+ */
+static void treat_as_silent(struct godwit *client, struct client_session *session)
+{
+	if (has_operations(session))
+		client_map_want(client, NULL, true);
+	if (session->hello_count >= CLIENT_LOSSES_SUSPECT)
+		client_request_judge_orphans(client, session, CLIENT_FOREVER);
+}
+
 bool client_session_on_hello_reply(struct godwit *client, struct client_session *session,
 				   const struct wire_header *header, const uint8_t *body,
 				   size_t body_size, bool is_trusted)
@@ -192,6 +208,10 @@ bool client_session_on_hello_reply(struct godwit *client, struct client_session 
 
 	if (!wire_hello_reply_read(body, body_size, &reply) || reply.client_nonce != session->nonce)
 		return false;
+	if (!client_known_admits(client, session, header->sequence, &reply)) {
+		treat_as_silent(client, session);
+		return false;
+	}
 	client->has_copies |= (reply.features & WIRE_FEATURE_COPIES) != 0;
 	if (!is_proving && session->state != CLIENT_SESSION_GREETING)
 		return false;
@@ -225,11 +245,14 @@ bool client_session_on_hello_reply(struct godwit *client, struct client_session 
 	return true;
 }
 
+/* Several greetings fit even a short time-out, because a change of the cluster needs several answers in one call. */
 uint64_t client_handshake_due_us(const struct client_session *session)
 {
+	const struct client_pace *pace = &session->pace;
 	uint32_t losses = session->hello_count ? session->hello_count - 1 : 0;
 
-	return session->hello_sent_us + client_pace_patience_us(&session->pace, losses);
+	return session->hello_sent_us + MIN(client_pace_patience_us(pace, losses),
+					    MAX(pace->patience_us_min, pace->patience_us_max));
 }
 
 void client_handshake_tick(struct godwit *client, struct client_session *session)

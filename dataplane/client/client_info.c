@@ -29,7 +29,7 @@ enum godwit_status godwit_ping(struct godwit *client, const char *address, uint6
 
 	if (client->is_in_callback)
 		return GODWIT_INVALID_ARGUMENT;
-	client_renew_after_fork(client);
+	client_begin_call(client);
 	*ping = (struct client_ping){ .sequence = 0 };
 	if (client->map.home)
 		ping->address = client->map.home->address;

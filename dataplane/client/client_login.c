@@ -6,7 +6,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define POLL_US 1000u
+#include "dataplane/wire/wire_codec.h"
+
 #define WAIT_US_MAX 50000u
 /* The next fetch of a ticket waits this long after a failure, or after a node refused a new ticket.
  */
@@ -22,9 +23,10 @@ bool client_login_tick(struct client_login *login, uint64_t now_us)
 		return false;
 	if (login->status != GODWIT_BUSY)
 		login->begun_us = now_us;
+	wire_put_u32(ticket.bytes, login->cluster_tag);
 	login->status = login->security->fetch(login->security, &ticket);
 	if (login->status == GODWIT_BUSY) {
-		login->fetch_us = now_us + POLL_US;
+		login->fetch_us = now_us + CLIENT_LOGIN_POLL_US;
 		return false;
 	}
 	login->result = login->status;

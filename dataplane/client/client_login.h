@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Fetches the ticket with which a handle opens sealed sessions, and renews it before it expires. It
- * runs in the thread that uses the handle.
+/* Fetches the ticket with which a handle opens sealed sessions, and renews it before it expires. One
+ * thread at a time uses it.
  */
 #ifndef DATAPLANE_CLIENT_CLIENT_LOGIN_H
 #define DATAPLANE_CLIENT_CLIENT_LOGIN_H
 
 #include "dataplane/client/godwit.h"
+
+/* A running fetch is continued at this interval. */
+#define CLIENT_LOGIN_POLL_US 1000u
 
 /* This holds a client's login ticket. It is renewed after a third of its lifetime, and sessions are
  * then reopened with the new one.
@@ -26,7 +29,9 @@ struct client_login {
 	enum godwit_status status;
 	/* The last completed fetch of a ticket had this result. */
 	enum godwit_status result;
-	/* This buffer has room for the sealed copies of CLIENT_SOCKET_BURST requests. */
+	/* Tickets are to come from the cluster with this tag. With 0, any cluster will do. */
+	uint32_t cluster_tag;
+	/* A handle has room here for the sealed copies of CLIENT_SOCKET_BURST requests. */
 	uint8_t *burst;
 };
 

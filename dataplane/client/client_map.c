@@ -64,7 +64,8 @@ void client_map_want_anew(struct godwit *client, struct client_session *session)
 
 static bool knows_others(const struct godwit *client)
 {
-	return client->fetch.knows_others || client->seeds.address_count > 1;
+	return client->fetch.knows_others || client->seeds.address_count > 1 ||
+	       client->known.nodes.count > 1;
 }
 
 bool client_map_want_elsewhere(struct godwit *client, struct client_session *session)
@@ -178,7 +179,7 @@ static bool is_better(const struct godwit *client, const struct client_session *
 
 static bool may_ask(const struct client_map_fetch *fetch, const struct client_session *session)
 {
-	return session->state == CLIENT_SESSION_OPEN &&
+	return session->state == CLIENT_SESSION_OPEN && !session->is_outdated &&
 	       (!fetch->avoid || fetch->avoid->boot_id != session->boot_id);
 }
 
@@ -229,18 +230,15 @@ static void renew_seeds(struct godwit *client)
 /* Nobody is open, or nobody answered: greet whoever may know the cluster, some at a time. */
 static void greet_some(struct godwit *client)
 {
-	const struct client_map *map = &client->map;
+	const struct client_nodes *nodes = &client->known.nodes;
 	uint32_t first = client->greeted;
 
 	renew_seeds(client);
 	client->greeted += GREETED_AT_ONCE;
 	for (uint32_t i = 0; i < GREETED_AT_ONCE && i < client->seeds.address_count; i++)
 		greet(client, client->seeds.addresses[(first + i) % client->seeds.address_count]);
-	for (uint32_t i = 0; i < GREETED_AT_ONCE && i < map->node_count; i++) {
-		const struct wire_map_node *node = &map->nodes[(first + i) % map->node_count];
-
-		greet(client, wire_map_node_address(node, 0));
-	}
+	for (uint32_t i = 0; i < GREETED_AT_ONCE && i < nodes->count; i++)
+		greet(client, nodes->addresses[(first + i) % nodes->count]);
 }
 
 /* All nodes with a session have been tried. The map of a minority names no others any more, but earlier maps did. A search that
@@ -267,18 +265,22 @@ static void greet_others(struct godwit *client)
 		client->fetch.via = NULL;
 }
 
-/* Most former nodes have ended, and asking each in turn would delay every failover. Without a session they are greeted several at a time.
- * A write may be queried until its time is over, and its session has to stay for that.
- */
-static void leave_former_nodes(struct godwit *client)
+/* A write may be queried until its time is over, and its session has to stay for that. */
+void client_map_leave_if_unused(struct godwit *client, struct client_session *session)
 {
 	uint64_t unused_us = client->timeout_us > FORMER_US ? client->timeout_us : FORMER_US;
 
+	if (!session->is_active && client->now_us - session->used_us > unused_us)
+		client_session_leave(client, session);
+}
+
+/* Most former nodes have ended, and asking each in turn would delay every failover. Without a session they are greeted several at a time. */
+static void leave_former_nodes(struct godwit *client)
+{
 	for (uint32_t i = 0; i < CLIENT_BUCKET_COUNT; i++)
 		for (struct client_session *at = client->buckets[i]; at; at = at->next_of_bucket)
-			if (at->routed_map != client->fetch.installed && at != client->map.home &&
-			    !at->is_active && client->now_us - at->used_us > unused_us)
-				client_session_leave(client, at);
+			if (at->routed_map != client->fetch.installed && at != client->map.home)
+				client_map_leave_if_unused(client, at);
 }
 
 static void ask_anybody(struct godwit *client, struct client_session *failed)
@@ -446,6 +448,7 @@ static void install(struct godwit *client, struct client_session *home)
 	fetch->confirmed_until_us = client->now_us + CONFIRMED_US;
 	fetch->knows_others |= map->node_count > 1;
 	fetch->pages = (struct client_map){ 0 };
+	client_known_on_map(client);
 	reroute(client);
 }
 
@@ -463,6 +466,7 @@ static void finish(struct godwit *client, struct client_session *session)
 	struct client_map_fetch *fetch = &client->fetch;
 
 	session->used_us = client->now_us;
+	client_known_note_answer(&client->known, client->now_us);
 	fetch->via = NULL;
 	fetch->avoid = NULL;
 	fetch->is_wanted = false;

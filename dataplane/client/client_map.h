@@ -69,6 +69,9 @@ void client_map_want_anew(struct godwit *client, struct client_session *session)
  */
 bool client_map_want_elsewhere(struct godwit *client, struct client_session *session);
 
+/* Ends the session with a former node, unless it has been used lately. */
+void client_map_leave_if_unused(struct godwit *client, struct client_session *session);
+
 /* Notes the map version in a reply: a newer one is fetched. */
 void client_map_notice(struct godwit *client, struct client_session *session, uint32_t version);
 

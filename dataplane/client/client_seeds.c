@@ -55,12 +55,23 @@ void client_seeds_look_up(struct client_seeds *seeds, const struct client_world 
 		for (size_t k = 0; k < count; k++)
 			add(&found, node_address_of_ip(hosts[k].ip, seed->port));
 	}
+	end_us = world->now_us(world->context);
 	if (found.address_count) {
+		seeds->found_us = end_us;
 		memcpy(seeds->addresses, found.addresses, sizeof(seeds->addresses));
 		seeds->address_count = found.address_count;
 	}
-	end_us = world->now_us(world->context);
 	seeds->look_up_after_us = end_us + PAUSE_US + PAUSE_FACTOR * (end_us - start_us);
+}
+
+bool client_seeds_have(const struct client_seeds *seeds, struct node_address address,
+		       uint64_t since_us)
+{
+	for (uint32_t i = 0; i < seeds->address_count; i++) {
+		if (node_address_equals(&seeds->addresses[i], &address))
+			return !seeds->has_names || seeds->found_us >= since_us;
+	}
+	return false;
 }
 
 bool client_seeds_may_be_ipv6(const struct client_seeds *seeds)

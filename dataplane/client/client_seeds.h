@@ -29,6 +29,8 @@ struct client_seeds {
 	uint32_t address_count;
 	/* The servers' host names are not resolved again before this time. */
 	uint64_t look_up_after_us;
+	/* The last look-up that found an address ended at this time. */
+	uint64_t found_us;
 };
 
 /* Parses a list of "ADDRESS[:PORT]", separated by commas, into 'seeds'. Returns false if it is
@@ -41,6 +43,10 @@ bool client_seeds_read(struct client_seeds *seeds, const char *text, uint16_t po
  */
 void client_seeds_look_up(struct client_seeds *seeds, const struct client_world *world,
 			  bool is_brief);
+
+/* Returns whether the application has given 'address', or a name that had it at 'since_us' or later. */
+bool client_seeds_have(const struct client_seeds *seeds, struct node_address address,
+		       uint64_t since_us);
 
 /* Returns whether a configured server has an IPv6 address, or a name that may get one. Call
  * client_seeds_look_up() first.

@@ -176,7 +176,7 @@ void client_session_release(struct client_session *session, struct client_reques
 
 static bool is_worn(const struct godwit *client, const struct client_session *session)
 {
-	return session->next_sequence >= SEQUENCE_LAST ||
+	return session->next_sequence >= SEQUENCE_LAST || session->is_outdated ||
 	       session->ticket_us < client->login.worn_before_us;
 }
 

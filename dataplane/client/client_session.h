@@ -81,6 +81,9 @@ struct client_session {
 	uint64_t token;
 	uint64_t boot_id;   /* 0 = no session was ever granted */
 	uint32_t node_ipv4; /* the alias of the node's address in the map; 0 = not told */
+	uint32_t cluster_tag;
+	/* Its node may be of another cluster than the handle's: see client_known.h. */
+	bool is_outdated;
 	bool has_slots;     /* Its node places keys by wire_slot.h. */
 	/* Its node has said WIRE_HELLO_HAS_ROOM. */
 	bool has_room;

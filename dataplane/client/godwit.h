@@ -27,10 +27,10 @@
  *     have been executed. Until the time-out the library sends lost datagrams again; the server
  *     executes a repeated write only once.
  *
- * Thread safety: a handle is used by one thread at a time; different handles are independent. The
- * library starts no threads, keeps no global state, and touches no signals. After fork() both
- * processes can use a handle. The child's first operation opens a new socket under the same
- * descriptor (add it to an epoll set again); what was pending ends in the child as at godwit_close().
+ * Thread safety: a handle is used by one thread at a time; other threads open their own from a
+ * godwit_cluster. The library starts no threads, keeps no global state, and touches no signals. After
+ * fork() both processes can use a handle. The child's first operation opens a new socket under the
+ * same descriptor (add it to an epoll set again); what was pending ends in the child as at godwit_close().
  *
  * Order: operations that are in flight together (one batch, or several godwit_submit) may be
  * executed in any order. If the order matters, wait for a result before you submit the next operation.
@@ -149,6 +149,9 @@ struct godwit_options {
  * DNS server that does not answer. Addresses and names in /etc/hosts never block. A name that has no
  * address yet is tried again until connect_timeout_ms has passed.
  *
+ * The seeds only serve to find a cluster. The handle then stays with it, and ignores nodes of other clusters. It takes another one only
+ * at a seed, and only when its own has stopped answering, so it finds a cluster that was created anew.
+ *
  * GODWIT_OK: close '*client' with godwit_close(). Otherwise it is NULL: GODWIT_INVALID_ARGUMENT
  * (seeds or options, or no name has an address), GODWIT_NO_SERVER (no node answered within
  * connect_timeout_ms), GODWIT_VERSION_UNKNOWN, GODWIT_SYSTEM_ERROR, GODWIT_NO_MEMORY.
@@ -170,6 +173,8 @@ struct godwit_ticket {
 struct godwit_security {
 	/* Gets a new ticket over HTTPS. GODWIT_BUSY: it is under way, and is called again within milliseconds. GODWIT_DENIED: the login was
 	 * refused, or the node is not trusted. Any other failure means that no node was reached.
+	 * At the call, the first four of the ticket's 'bytes' have the tag of the client's cluster (see HELLO_REPLY), or zeros if that is
+	 * not known. A ticket from another cluster is of no use.
 	 */
 	enum godwit_status (*fetch)(struct godwit_security *security, struct godwit_ticket *ticket);
 
@@ -193,6 +198,29 @@ struct godwit_security {
 GODWIT_API enum godwit_status godwit_open_sealed(struct godwit **client, const char *seeds,
 						 const struct godwit_options *options,
 						 struct godwit_security *security);
+
+/* A program with several handles, such as one for each thread, should open them from one godwit_cluster. It keeps what any of them has
+ * learned: which cluster it is, its present nodes, and the ticket. So a new handle needs no login, and works when all seeds are gone.
+ * Any thread may use it, also in a child process.
+ */
+struct godwit_cluster;
+
+/* Resolves 'seeds' as godwit_open() does, and sends nothing. 'security' is NULL for handles that send in clear. Otherwise it serves all
+ * handles, and outlives them: one thread at a time calls its fetch(), but several may use different keys at once.
+ *
+ * GODWIT_OK: release '*cluster' with godwit_cluster_release(). Otherwise it is NULL: GODWIT_INVALID_ARGUMENT, GODWIT_NO_MEMORY.
+ */
+GODWIT_API enum godwit_status godwit_cluster_create(struct godwit_cluster **cluster,
+						    const char *seeds,
+						    struct godwit_security *security);
+
+/* Like godwit_open() or godwit_open_sealed(), for one more handle of 'cluster'. */
+GODWIT_API enum godwit_status godwit_cluster_open(struct godwit **client,
+						  struct godwit_cluster *cluster,
+						  const struct godwit_options *options);
+
+/* Handles that are open keep working, and the last one frees the cluster. Accepts NULL. */
+GODWIT_API void godwit_cluster_release(struct godwit_cluster *cluster);
 
 /* Closes the handle and tells the servers, without waiting. Pending operations end, and their
  * callbacks are called: with GODWIT_UNKNOWN for writes that were sent, with GODWIT_CLOSED for all
@@ -447,7 +475,50 @@ GODWIT_API int godwit_timeout_ms(const struct godwit *client);
 /* Number of operations that are accepted and have no outcome yet. */
 GODWIT_API size_t godwit_pending(const struct godwit *client);
 
+/* Ends all pending operations at once, with the outcomes that godwit_close() would give them. The handle stays open. A write that ends
+ * with GODWIT_UNKNOWN may still be executed afterwards. Does nothing in a callback.
+ */
+GODWIT_API void godwit_cancel(struct godwit *client);
+
+/* ---- asynchronous calls without callbacks ----
+ *
+ *     godwit_enqueue(client, operations, count, first_tag, NULL);     any number of times
+ *     poll() until godwit_fd(client) is readable, at most godwit_timeout_ms(client)
+ *     count = godwit_collect(client, completions, room);
+ *
+ * These suit other languages, whose errors cannot pass through a C callback. godwit_close() drops the results that have not been
+ * collected. To get all of them, call godwit_cancel(), and then godwit_collect() until it returns 0.
+ */
+
+struct godwit_completion {
+	uint64_t tag; /* The caller has given the operation this number. */
+	struct godwit_result result;
+};
+
+/* Accepts operations as godwit_submit() does, in their order, until it refuses one. Operation i gets the tag 'first_tag' + i. Returns
+ * how many it has accepted. '*refusal' (may be NULL) says why it has refused the next one, or is GODWIT_OK. Results count for
+ * pending_max until they are collected.
+ */
+GODWIT_API size_t godwit_enqueue(struct godwit *client, const struct godwit_operation *operations,
+				 size_t count, uint64_t first_tag, enum godwit_status *refusal);
+
+/* The same with a GODWIT_OP_GET for each key. */
+GODWIT_API size_t godwit_enqueue_gets(struct godwit *client, const struct godwit_key *keys,
+				      size_t count, uint64_t first_tag,
+				      enum godwit_status *refusal);
+
+/* Does what godwit_process() does, and then hands over up to 'room' results, each of them once. Returns their number. While more are
+ * left, godwit_timeout_ms() is 0. Their values are valid until the next godwit_collect() or godwit_close().
+ */
+GODWIT_API size_t godwit_collect(struct godwit *client, struct godwit_completion *completions,
+				 size_t room);
+
 /* ---- the cluster ---- */
+
+/* Returns whether a node of another cluster has answered within the last timeout_ms, which may be the cause of a GODWIT_NO_SERVER or a
+ * GODWIT_TIMEOUT. It then writes that node's address, for which GODWIT_ADDRESS_SIZE_MAX bytes are enough.
+ */
+GODWIT_API bool godwit_stranger(const struct godwit *client, char *address, size_t address_size);
 
 /* Checks whether the node at 'address' answers ("ADDRESS[:PORT]"; NULL: the node that sent the map, or
  * any seed). Needs no session. '*round_trip_us' (may be NULL) is the round-trip time of the attempt that

@@ -10,29 +10,40 @@
 #include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "dataplane/client_tls/tls_exit.h"
+#include "dataplane/client_tls/tls_key.h"
 #include "dataplane/crypto/crypto_client_access.h"
+#include "dataplane/wire/wire_codec.h"
+#include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_node_address.h"
 #include "dataplane/wire/wire_text_value.h"
 
+/* A login has this many given addresses at most, and as many that a ticket has named. */
 #define ADMINS_MAX 16u
+#define ERROR_SIZE 512u
 #define HOST_SIZE 256u
 /* The HTTP request and its reply must each fit this many bytes. */
 #define TEXT_SIZE 8192u
 /* If a node sends nothing for this long, the next one is asked too. */
 #define HEAD_START_MS_MAX 200u
-/* A node that sends nothing for this long is given up. */
+/* A node that does not accept the connection in this time is given up. */
 #define SILENCE_MS_MAX 1000u
 #define EXCHANGE_MS_MAX 10000u
 #define PAUSE_MS_COUNTED 100u
+/* An error that changes all the time is copied this often, and may then be a mix of two. */
+#define COPY_TRIES_MAX 100u
 
 struct admin {
 	char host[HOST_SIZE];
 	uint16_t port;
+	/* A ticket has named this address, and the application has not. */
+	bool is_learned;
 
 	/* This is the TLS connection of the running request for a ticket, or NULL. The fields below
 	 * belong to that request.
@@ -44,6 +55,7 @@ struct admin {
 	 * most PAUSE_MS_COUNTED.
 	 */
 	uint64_t waited_ms;
+	bool is_connected;
 	bool is_heard;
 	bool has_asked;
 	size_t size;
@@ -53,9 +65,16 @@ struct admin {
 struct tls_login {
 	/* This must be the first member, because login_of() casts its address. */
 	struct godwit_security security;
+	/* Each key gets a copy of this. */
 	struct seal_cipher *cipher;
-	struct admin admins[ADMINS_MAX];
+	/* The first 'given_count' are the application's. */
+	struct admin admins[2 * ADMINS_MAX];
+	uint32_t given_count;
 	uint32_t admin_count;
+	/* The running fetch wants a ticket of the cluster with this tag, unless it is 0. */
+	uint32_t cluster_tag;
+	/* The answer with the new ticket has named these addresses, separated by commas. */
+	char named[TEXT_SIZE];
 	/* This is the index of the node that has answered last. Each fetch begins with it. */
 	uint32_t admin_at;
 	/* This many nodes have been asked in the present attempt to fetch a ticket. */
@@ -68,9 +87,14 @@ struct tls_login {
 	bool is_denied;
 	char *secret, *ca_file, *cert_file, *key_file;
 	uint32_t lifetime_s;
-	char error[512];
+	char error[ERROR_SIZE];
+	/* Other threads read this copy of 'error'. Its version is odd while it is being written. */
+	atomic_char told[ERROR_SIZE];
+	atomic_uint told_version;
 	/* This process has opened the connections. */
 	pid_t process;
+	/* A thread is in fetch(). */
+	bool is_fetching;
 };
 
 static struct tls_login *login_of(struct godwit_security *security)
@@ -86,29 +110,10 @@ static uint64_t now_ms(void)
 	return (uint64_t)now.tv_sec * 1000u + (uint64_t)now.tv_nsec / 1000000u;
 }
 
-/* ---- the cipher ---- */
-
 static void *create_key(struct godwit_security *security, const uint8_t secret[32],
 			const void *info, size_t info_size)
 {
-	return seal_key_derive(login_of(security)->cipher, secret, info, info_size);
-}
-
-static void destroy_key(void *key)
-{
-	seal_key_destroy(key);
-}
-
-static bool seal_text(struct godwit_security *security, const void *key, uint8_t *bytes,
-		      size_t size)
-{
-	return seal_encrypt_datagram(login_of(security)->cipher, key, bytes, size);
-}
-
-static bool open_text(struct godwit_security *security, const void *key, uint8_t *bytes,
-		      size_t size)
-{
-	return seal_decrypt_datagram(login_of(security)->cipher, key, bytes, size);
+	return tls_key_create(login_of(security)->cipher, secret, info, info_size);
 }
 
 /* ---- the connection ---- */
@@ -225,7 +230,7 @@ static void end(struct admin *admin)
 	explicit_bzero(admin->text, sizeof(admin->text));
 	admin->ssl = NULL;
 	admin->fd = -1;
-	admin->is_heard = admin->has_asked = false;
+	admin->is_connected = admin->is_heard = admin->has_asked = false;
 	admin->size = 0;
 }
 
@@ -244,7 +249,7 @@ static int take_in(struct admin *admin)
 											 : EPIPE;
 }
 
-static int give_out(const struct admin *admin)
+static int give_out(struct admin *admin)
 {
 	BIO *out = SSL_get_wbio(admin->ssl);
 	char *bytes, sent[TEXT_SIZE];
@@ -254,6 +259,7 @@ static int give_out(const struct admin *admin)
 
 	if (size > 0)
 		BIO_read(out, sent, (int)size);
+	admin->is_connected |= size > 0;
 	return size >= 0 || errno == EAGAIN || errno == EINTR ? 0 : errno;
 }
 
@@ -301,6 +307,31 @@ static uint32_t read_hex(const char *text, uint8_t *bytes, size_t room)
 	return size <= room ? (uint32_t)size : 0;
 }
 
+/* Checks the cluster of an answer with a ticket, and keeps its list of addresses. A node up to
+ * release 0.6.0 tells neither.
+ */
+static enum godwit_status read_cluster(struct tls_login *login, const struct admin *admin,
+				       const char *body)
+{
+	const char *id = value_of(body, "\"cluster_id\""), *list = value_of(body, "\"logins\"");
+	const uint32_t tag = id[0] ? wire_cluster_tag(strtoull(id, NULL, 16)) : WIRE_CLUSTER_UNTOLD;
+	bool is_quoted = false;
+	size_t size = 0;
+
+	if (tag != WIRE_CLUSTER_UNTOLD && login->cluster_tag && tag != login->cluster_tag)
+		return fail(login, admin, GODWIT_NO_SERVER,
+			    "it is no member of this client's cluster");
+	for (const char *at = list; tag > WIRE_CLUSTER_NONE_YET && *at && (is_quoted || *at != ']');
+	     at++) {
+		if (*at == '"')
+			is_quoted = !is_quoted;
+		else if (is_quoted || *at == ',')
+			login->named[size++] = *at;
+	}
+	login->named[size] = '\0';
+	return GODWIT_OK;
+}
+
 static enum godwit_status read_reply(struct tls_login *login, const struct admin *admin,
 				     const char *body, struct godwit_ticket *ticket)
 {
@@ -313,7 +344,7 @@ static enum godwit_status read_reply(struct tls_login *login, const struct admin
 	if (status == 200 && ticket->size > 0 &&
 	    read_hex(value_of(body, "\"secret\""), ticket->secret, sizeof(ticket->secret)) ==
 		    sizeof(ticket->secret))
-		return GODWIT_OK;
+		return read_cluster(login, admin, body);
 	if (status == 401)
 		message = "no user of its users.file has this secret or certificate";
 	snprintf(reason, sizeof(reason), "it answered %ld: %.*s", status,
@@ -335,6 +366,15 @@ static bool is_complete(const char *body)
 	return false;
 }
 
+/* A request that began again would lose its place in the node's queue of handshakes. But that place
+ * is not worth delaying another node's refusal.
+ */
+static uint32_t patience_ms(const struct tls_login *login, const struct admin *admin)
+{
+	return admin->is_heard || (admin->is_connected && !login->is_denied) ? EXCHANGE_MS_MAX
+									     : SILENCE_MS_MAX;
+}
+
 static enum godwit_status step(struct tls_login *login, struct admin *admin,
 			       struct godwit_ticket *ticket)
 {
@@ -348,8 +388,9 @@ static enum godwit_status step(struct tls_login *login, struct admin *admin,
 	body = strstr(admin->text, "\r\n\r\n");
 	if (body && is_complete(body))
 		return read_reply(login, admin, body, ticket);
+	/* A learned address may belong to somebody else by now, which says nothing about the user. */
 	if (SSL_get_verify_result(admin->ssl) != X509_V_OK)
-		return fail(login, admin, GODWIT_DENIED,
+		return fail(login, admin, admin->is_learned ? GODWIT_NO_SERVER : GODWIT_DENIED,
 			    X509_verify_cert_error_string(SSL_get_verify_result(admin->ssl)));
 	if (SSL_get_error(admin->ssl, result) != SSL_ERROR_WANT_READ)
 		return fail(login, admin, ERR_peek_error() ? GODWIT_DENIED : GODWIT_NO_SERVER,
@@ -358,8 +399,11 @@ static enum godwit_status step(struct tls_login *login, struct admin *admin,
 		broken = give_out(admin);
 	admin->waited_ms += MIN(now_ms() - admin->stepped_ms, PAUSE_MS_COUNTED);
 	admin->stepped_ms = now_ms();
-	if (!broken && admin->waited_ms > (admin->is_heard ? EXCHANGE_MS_MAX : SILENCE_MS_MAX))
+	if (!broken && admin->waited_ms > patience_ms(login, admin))
 		broken = ETIMEDOUT;
+	/* The application may give up before this request does, and then wants a reason. */
+	if (!broken && admin->waited_ms > SILENCE_MS_MAX)
+		return fail(login, admin, GODWIT_BUSY, strerror(ETIMEDOUT));
 	if (broken == EPIPE)
 		return fail(login, admin, GODWIT_NO_SERVER, "the connection was closed");
 	return broken ? fail(login, admin, GODWIT_NO_SERVER, strerror(broken)) : GODWIT_BUSY;
@@ -410,19 +454,64 @@ static bool advance(struct tls_login *login, struct admin *admin, struct godwit_
 	return status == GODWIT_OK;
 }
 
+/* Returns the index of the entry with this host and port, or the number of entries. */
+static uint32_t find_admin(const struct tls_login *login, const char *host, uint16_t port)
+{
+	uint32_t i = 0;
+
+	while (i < login->admin_count &&
+	       (login->admins[i].port != port || strcmp(login->admins[i].host, host) != 0))
+		i++;
+	return i;
+}
+
+/* Adds up to ADMINS_MAX addresses of a list. Returns false if one is malformed. */
+static bool add_admins(struct tls_login *login, const char *text, bool is_learned)
+{
+	struct text_list list = { .rest = text, .is_loose = true };
+
+	for (uint32_t i = 0; i < ADMINS_MAX && text_list_next(&list); i++) {
+		struct admin *admin = &login->admins[login->admin_count];
+		const char *at = list.entry + (strncasecmp(list.entry, "https://", 8) == 0 ? 8 : 0);
+
+		admin->fd = -1;
+		admin->port = GODWIT_ADMIN_PORT_DEFAULT;
+		admin->is_learned = is_learned;
+		if (!node_address_split(at, MIN(at + strcspn(at, "/"), list.entry + list.size),
+					admin->host, sizeof(admin->host), &admin->port))
+			return false;
+		if (!is_learned ||
+		    find_admin(login, admin->host, admin->port) == login->admin_count)
+			login->admin_count++;
+	}
+	return true;
+}
+
+/* Replaces the learned addresses by those that came with a ticket from 'admin'. The next fetch begins
+ * there, or else at a member that it has named.
+ */
+static void learn_admins(struct tls_login *login, const struct admin *admin)
+{
+	const uint16_t port = admin->port;
+	char host[HOST_SIZE];
+
+	memcpy(host, admin->host, sizeof(host));
+	if (login->named[0]) {
+		login->admin_count = login->given_count;
+		add_admins(login, login->named, true);
+	}
+	login->admin_at = MIN(find_admin(login, host, port), login->admin_count - 1);
+}
+
 /* Advances the fetch of a ticket. Returns GODWIT_BUSY while it runs, GODWIT_OK with '*ticket', or
  * an error once each node has failed.
  */
-static enum godwit_status fetch(struct godwit_security *security, struct godwit_ticket *ticket)
+static enum godwit_status advance_all(struct tls_login *login, struct godwit_ticket *ticket)
 {
-	struct tls_login *login = login_of(security);
 	enum godwit_status status;
 	bool is_running = false;
 	uint32_t new_turn;
 
-	if (login->process != getpid())
-		end_fetch(login);
-	login->process = getpid();
 	new_turn = login->asked;
 	login->asked += is_next_due(login);
 	for (uint32_t turn = 0; turn < login->asked; turn++) {
@@ -430,7 +519,7 @@ static enum godwit_status fetch(struct godwit_security *security, struct godwit_
 
 		if ((admin->ssl || turn == new_turn) && advance(login, admin, ticket)) {
 			end_fetch(login);
-			login->admin_at = (uint32_t)(admin - login->admins);
+			learn_admins(login, admin);
 			login->error[0] = '\0';
 			return GODWIT_OK;
 		}
@@ -444,24 +533,48 @@ static enum godwit_status fetch(struct godwit_security *security, struct godwit_
 	return status;
 }
 
-/* ---- creating and destroying ---- */
-
-static bool read_admins(struct tls_login *login, const char *text)
+/* Ends a fetch that a child process has inherited. If a thread of the parent was working on it at the
+ * fork, its connections are in no defined state, and are not touched.
+ */
+static void end_inherited_fetch(struct tls_login *login)
 {
-	struct text_list list = { .rest = text, .is_loose = true };
-
-	while (login->admin_count < ADMINS_MAX && text_list_next(&list)) {
-		struct admin *admin = &login->admins[login->admin_count++];
-		const char *at = list.entry + (strncasecmp(list.entry, "https://", 8) == 0 ? 8 : 0);
-
-		admin->fd = -1;
-		admin->port = GODWIT_ADMIN_PORT_DEFAULT;
-		if (!node_address_split(at, MIN(at + strcspn(at, "/"), list.entry + list.size),
-					admin->host, sizeof(admin->host), &admin->port))
-			return false;
+	if (login->process == getpid())
+		return;
+	login->process = getpid();
+	for (uint32_t i = 0; i < 2 * ADMINS_MAX && login->is_fetching; i++) {
+		login->admins[i].ssl = NULL;
+		login->admins[i].fd = -1;
 	}
-	return login->admin_count > 0;
+	end_fetch(login);
 }
+
+/* Copies 'error' for the other threads. */
+static void tell_error(struct tls_login *login)
+{
+	login->told_version |= 1;
+	for (size_t i = 0; i == 0 || login->error[i - 1]; i++)
+		login->told[i] = login->error[i];
+	login->told_version++;
+}
+
+static enum godwit_status fetch(struct godwit_security *security, struct godwit_ticket *ticket)
+{
+	struct tls_login *login = login_of(security);
+	enum godwit_status status;
+
+	if (!tls_exit_enter())
+		return GODWIT_NO_SERVER;
+	end_inherited_fetch(login);
+	login->is_fetching = true;
+	login->cluster_tag = wire_get_u32(ticket->bytes);
+	status = advance_all(login, ticket);
+	tell_error(login);
+	login->is_fetching = false;
+	tls_exit_leave();
+	return status;
+}
+
+/* ---- creating and destroying ---- */
 
 static bool copy(char **to, const char *from)
 {
@@ -473,8 +586,9 @@ static const char *check(struct tls_login *login, const struct godwit_login *giv
 {
 	const char *line_end = given->secret ? strpbrk(given->secret, "\r\n") : NULL;
 
-	if (!read_admins(login, given->admin))
+	if (!add_admins(login, given->admin, false) || login->admin_count == 0)
 		return "admin: expected HTTPS addresses as HOST[:PORT], separated by commas";
+	login->given_count = login->admin_count;
 	if (!given->secret && !given->cert_file)
 		return "a login needs a user's secret or a certificate";
 	if (line_end && line_end[strspn(line_end, "\r\n")])
@@ -485,8 +599,8 @@ static const char *check(struct tls_login *login, const struct godwit_login *giv
 							 : NULL;
 }
 
-enum godwit_status godwit_tls_create(struct godwit_security **security,
-				     const struct godwit_login *given)
+static enum godwit_status create(struct godwit_security **security,
+				 const struct godwit_login *given)
 {
 	struct tls_login *login = calloc(1, sizeof(*login));
 	struct godwit_login all = GODWIT_LOGIN_INIT;
@@ -496,8 +610,8 @@ enum godwit_status godwit_tls_create(struct godwit_security **security,
 	*security = (struct godwit_security *)login;
 	if (!login)
 		return GODWIT_NO_MEMORY;
-	login->security =
-		(struct godwit_security){ fetch, create_key, destroy_key, seal_text, open_text };
+	login->security = (struct godwit_security){ fetch, create_key, tls_key_destroy,
+						    tls_key_seal, tls_key_open };
 	if (given)
 		memcpy(&all, given, MIN(given->struct_size, sizeof(all)));
 	mistake = check(login, &all);
@@ -520,19 +634,51 @@ enum godwit_status godwit_tls_create(struct godwit_security **security,
 	return context ? GODWIT_OK : GODWIT_INVALID_ARGUMENT;
 }
 
+enum godwit_status godwit_tls_create(struct godwit_security **security,
+				     const struct godwit_login *given)
+{
+	enum godwit_status status;
+
+	*security = NULL;
+	tls_exit_prepare();
+	if (!tls_exit_enter())
+		return GODWIT_NO_MEMORY;
+	status = create(security, given);
+	tls_exit_leave();
+	return status;
+}
+
 const char *godwit_tls_error(const struct godwit_security *security)
 {
 	return security ? ((const struct tls_login *)security)->error : "out of memory";
+}
+
+void godwit_tls_copy_error(const struct godwit_security *security, char *text, size_t text_size)
+{
+	const struct tls_login *login = (const struct tls_login *)security;
+
+	for (uint32_t tries = 0; tries < COPY_TRIES_MAX && text_size > 0; tries++) {
+		const unsigned int version = login->told_version;
+		size_t i = 0;
+
+		while (i + 1 < MIN(text_size, ERROR_SIZE) && (text[i] = login->told[i]))
+			i++;
+		text[i] = '\0';
+		if (version % 2 == 0 && version == login->told_version)
+			return;
+	}
 }
 
 void godwit_tls_destroy(struct godwit_security *security)
 {
 	struct tls_login *login = login_of(security);
 
-	if (!login)
+	if (!login || !tls_exit_enter())
 		return;
+	end_inherited_fetch(login);
 	end_fetch(login);
 	seal_cipher_destroy(login->cipher);
+	tls_exit_leave();
 	if (login->secret)
 		explicit_bzero(login->secret, strlen(login->secret));
 	free(login->secret);

@@ -19,7 +19,8 @@
  *     godwit_close(client);
  *     godwit_tls_destroy(security);
  *
- * It starts no threads and touches no signals. Only reading the files and resolving a name can block.
+ * It starts no threads and touches no signals. Only reading the files and resolving a name can block. Other threads
+ * may be in a call when the process exits.
  */
 #ifndef GODWIT_TLS_H
 #define GODWIT_TLS_H
@@ -37,7 +38,8 @@ struct godwit_login {
 	size_t struct_size; /* set by GODWIT_LOGIN_INIT */
 
 	/* The admin.tls_listen of one or more nodes, each as "[https://]HOST[:PORT]", separated by commas. The first 16 are tried in
-	 * turn, and a silent one delays the next by at most 200 ms. The node's certificate has to name HOST.
+	 * turn, and a silent one delays the next by at most 200 ms. The node's certificate has to name HOST. Each ticket
+	 * brings the addresses of the cluster's present members, which are tried as well.
 	 */
 	const char *admin;
 	const char *ca_file; /* the CAs to trust. Default: those of the system */
@@ -53,8 +55,8 @@ struct godwit_login {
 #define GODWIT_LOGIN_INIT { sizeof(struct godwit_login), NULL, NULL, NULL, NULL, NULL, 0 }
 /* clang-format on */
 
-/* Makes what godwit_open_sealed() needs for one handle. Sends nothing. GODWIT_OK, GODWIT_INVALID_ARGUMENT or GODWIT_NO_MEMORY.
- * godwit_tls_destroy() follows in all cases.
+/* Makes what godwit_open_sealed() needs for one handle, or godwit_cluster_create() for all of its handles. Sends nothing. GODWIT_OK,
+ * GODWIT_INVALID_ARGUMENT or GODWIT_NO_MEMORY. godwit_tls_destroy() follows in all cases.
  */
 GODWIT_API enum godwit_status godwit_tls_create(struct godwit_security **security,
 						const struct godwit_login *login);
@@ -62,7 +64,11 @@ GODWIT_API enum godwit_status godwit_tls_create(struct godwit_security **securit
 /* Why the creation or the last login has failed; "" if neither has. Valid until the handle's next call. Accepts NULL. */
 GODWIT_API const char *godwit_tls_error(const struct godwit_security *security);
 
-/* After godwit_close() of its handle. Accepts NULL. */
+/* Writes why the last login has failed, or "" if it has not. Use this where several threads share 'security'. 512 bytes are enough. */
+GODWIT_API void godwit_tls_copy_error(const struct godwit_security *security, char *text,
+				      size_t text_size);
+
+/* After godwit_close() of its handles. Accepts NULL. */
 GODWIT_API void godwit_tls_destroy(struct godwit_security *security);
 
 #ifdef __cplusplus

@@ -87,6 +87,17 @@ static bool choose_ipsec_mb(struct seal_cipher *cipher)
 #endif
 }
 
+/* Gives 'cipher' a context of OpenSSL. Frees it and returns NULL on failure. */
+static struct seal_cipher *add_openssl(struct seal_cipher *cipher)
+{
+	cipher->openssl = EVP_CIPHER_CTX_new();
+	if (cipher->openssl &&
+	    EVP_CipherInit_ex2(cipher->openssl, EVP_aes_256_gcm(), NULL, NULL, 1, NULL) == 1)
+		return cipher;
+	seal_cipher_destroy(cipher);
+	return NULL;
+}
+
 struct seal_cipher *seal_cipher_create(enum seal_library library)
 {
 	struct seal_cipher *cipher = calloc(1, sizeof(*cipher));
@@ -97,12 +108,17 @@ struct seal_cipher *seal_cipher_create(enum seal_library library)
 	cipher->uses_sodium = library != SEAL_OPENSSL && sodium_init() >= 0 &&
 			      crypto_aead_aes256gcm_is_available();
 #endif
-	cipher->openssl = EVP_CIPHER_CTX_new();
-	if (cipher->openssl &&
-	    EVP_CipherInit_ex2(cipher->openssl, EVP_aes_256_gcm(), NULL, NULL, 1, NULL) == 1)
-		return cipher;
-	seal_cipher_destroy(cipher);
-	return NULL;
+	return add_openssl(cipher);
+}
+
+struct seal_cipher *seal_cipher_copy(const struct seal_cipher *cipher)
+{
+	struct seal_cipher *copy = malloc(sizeof(*copy));
+
+	if (!copy)
+		return NULL;
+	*copy = *cipher;
+	return cipher->openssl ? add_openssl(copy) : copy;
 }
 
 void seal_cipher_destroy(struct seal_cipher *cipher)

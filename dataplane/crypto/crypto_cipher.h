@@ -26,6 +26,8 @@ struct seal_cipher;
 
 /* Returns a new cipher, or NULL without memory or if OpenSSL offers no AES-256-GCM. */
 struct seal_cipher *seal_cipher_create(enum seal_library library);
+/* Returns a cipher for another thread that works with the keys of 'cipher', or NULL without memory. */
+struct seal_cipher *seal_cipher_copy(const struct seal_cipher *cipher);
 /* Frees the cipher. Accepts NULL. */
 void seal_cipher_destroy(struct seal_cipher *cipher);
 

@@ -230,16 +230,18 @@ static enum godwit_status fetch(struct godwit_security *security, struct godwit_
 	return GODWIT_OK;
 }
 
+static void *(*create_real_key)(struct godwit_security *security, const uint8_t secret[32],
+				const void *info, size_t info_size);
+
 static void *create_key(struct godwit_security *security, const uint8_t secret[32],
 			const void *info, size_t info_size)
 {
 	struct made_key *made = &made_keys[run.key_count++];
 
-	(void)security;
 	check(run.key_count < KEYS_MAX && seal_derive(made->bytes, secret, info, info_size),
 	      "the client makes keys without end");
 	made->is_of_parent = false;
-	return seal_key_create(unit_cipher(), made->bytes);
+	return create_real_key(security, secret, info, info_size);
 }
 
 static void on_result(void *context, const struct godwit_result *result)
@@ -488,6 +490,8 @@ static void play(const struct move *moves, uint32_t count)
 	memcpy(run.moves, moves, count * sizeof(*moves));
 	pong_count = 0;
 	security->fetch = fetch;
+	if (!create_real_key)
+		create_real_key = security->create_key;
 	security->create_key = create_key;
 	options.no_wait = true;
 	start_node();

@@ -386,13 +386,15 @@ static void on_hello(struct fake_server *fake, struct fake_port *port,
 		answer.session_id = port->session_id;
 		answer.token = port->token;
 	}
+	if (hello.wants_cluster)
+		answer.sequence = fake->cluster_tags[port->node];
 	wire_header_write(bytes, &answer);
 	wire_hello_reply_write(
 		bytes + WIRE_HEADER_SIZE,
 		&(struct wire_hello_reply){
 			.client_nonce = hello.client_nonce,
 			.challenge = challenge,
-			.boot_id = fake->boot_id,
+			.boot_id = fake->boot_id + ((uint64_t)port->node << 32),
 			.stage = hello.challenge == challenge ? WIRE_HELLO_GRANTED
 							      : WIRE_HELLO_CHALLENGE,
 			.version_max = WIRE_VERSION,
@@ -756,6 +758,8 @@ struct fake_server *fake_server_create(uint32_t node_count, uint32_t worker_coun
 	fake->delayed = calloc(FAKE_DELAYED_MAX, sizeof(fake->delayed[0]));
 	for (uint32_t p = 0; p < partition_count; p++)
 		fake->owners[p] = (uint16_t)(p % node_count);
+	for (uint32_t node = 0; node < node_count; node++)
+		fake->cluster_tags[node] = wire_cluster_tag(1);
 	for (uint32_t attempt = 0; attempt < 200; attempt++) {
 		fake->base_port = 20000 + ((uint32_t)getpid() * 7 + attempt * 16) % 12000;
 		if (bind_all(fake))
@@ -781,6 +785,20 @@ enum godwit_status fake_server_open(struct fake_server *fake, const struct godwi
 
 	snprintf(seeds, sizeof(seeds), "127.0.0.1:%u", fake->base_port);
 	return client_open(&fake->client, fake->seeds ? fake->seeds : seeds, options, &world);
+}
+
+struct godwit *fake_server_switch(struct fake_server *fake, struct godwit *client)
+{
+	struct godwit *before = fake->client;
+
+	fake_server_turn(fake);
+	fake->client = client;
+	fake->received = client ? client->stats.datagrams_sent : 0;
+	fake->sent = client ? client->stats.datagrams_received : 0;
+	if (!client &&
+	    client_open_in(&fake->client, before->known.cluster, NULL, &before->world) != GODWIT_OK)
+		die("another handle finds no node");
+	return before;
 }
 
 void fake_server_forget(struct fake_server *fake, bool is_restart)

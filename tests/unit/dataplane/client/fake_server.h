@@ -98,6 +98,8 @@ struct fake_server {
 	bool tells;          /* HELLO_REPLY has the new fields */
 	uint32_t tells_node; /* added to the number of the node that it names */
 	uint64_t started_us;
+	/* Each node tells this tag of its cluster. 0 is what a node of release 0.6.0 tells. */
+	uint32_t cluster_tags[FAKE_NODE_MAX];
 	uint32_t split; /* these nodes, a bit each, believe that node 0 owns all, by map version 1 */
 	uint32_t lose; /* so many datagrams of the client, now */
 
@@ -143,6 +145,11 @@ void fake_server_destroy(struct fake_server *fake);
 
 /* Opens fake->client on the first node. 'options' may be NULL. */
 enum godwit_status fake_server_open(struct fake_server *fake, const struct godwit_options *options);
+
+/* Makes 'client' the one that is served. Where that is NULL, opens another handle of the same cluster.
+ * Returns the handle that was served before, which the caller closes in the end.
+ */
+struct godwit *fake_server_switch(struct fake_server *fake, struct godwit *client);
 
 /* Forgets all sessions, and items if 'is_restart'. */
 void fake_server_forget(struct fake_server *fake, bool is_restart);

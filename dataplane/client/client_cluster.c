@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Implements the record that the handles of a client share. */
+#include "dataplane/client/client_cluster.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum godwit_status client_cluster_create(struct godwit_cluster **created, const char *seeds,
+					 struct godwit_security *security,
+					 const struct client_world *world)
+{
+	struct godwit_cluster *cluster = calloc(1, sizeof(*cluster));
+
+	*created = NULL;
+	if (!cluster)
+		return GODWIT_NO_MEMORY;
+	if (!seeds || !client_seeds_read(&cluster->seeds, seeds, GODWIT_PORT_DEFAULT)) {
+		free(cluster);
+		return GODWIT_INVALID_ARGUMENT;
+	}
+	client_seeds_look_up(&cluster->seeds, world, false);
+	cluster->references = 1;
+	cluster->security = cluster->login.security = security;
+	*created = cluster;
+	return GODWIT_OK;
+}
+
+enum godwit_status godwit_cluster_create(struct godwit_cluster **cluster, const char *seeds,
+					 struct godwit_security *security)
+{
+	struct client_world world;
+
+	if (!cluster)
+		return GODWIT_INVALID_ARGUMENT;
+	client_world_init(&world);
+	return client_cluster_create(cluster, seeds, security, &world);
+}
+
+void godwit_cluster_release(struct godwit_cluster *cluster)
+{
+	if (!cluster || atomic_fetch_sub(&cluster->references, 1) > 1)
+		return;
+	explicit_bzero(&cluster->login, sizeof(cluster->login));
+	free(cluster);
+}
+
+/* A child process takes over a lock that a thread of its parent held at the fork. What that thread
+ * has left half done can only be a wrong address or ticket, and the nodes correct both.
+ */
+static bool try_lock(atomic_int *lock)
+{
+	const int process = getpid();
+	int holder = atomic_load(lock);
+
+	return holder != process && atomic_compare_exchange_strong(lock, &holder, process);
+}
+
+/* ---- the nodes ---- */
+
+uint32_t client_nodes_find(const struct client_nodes *nodes, uint32_t end,
+			   struct node_address address)
+{
+	uint32_t i = 0;
+
+	while (i < end && !node_address_equals(&nodes->addresses[i], &address))
+		i++;
+	return i;
+}
+
+static void add(struct client_nodes *nodes, struct node_address address)
+{
+	if (nodes->end < CLIENT_NODES_MAX &&
+	    client_nodes_find(nodes, nodes->end, address) == nodes->end)
+		nodes->addresses[nodes->end++] = address;
+}
+
+static bool names(const struct client_map *map, struct node_address address)
+{
+	for (uint32_t i = 0; i < map->node_count; i++) {
+		const struct node_address named = wire_map_node_address(&map->nodes[i], 0);
+
+		if (node_address_equals(&named, &address))
+			return true;
+	}
+	return false;
+}
+
+static bool has_gaps(const struct client_map *map)
+{
+	for (uint32_t p = 0; p < map->partition_count; p++) {
+		if (map->owners[p] == WIRE_MAP_NO_OWNER)
+			return true;
+	}
+	return false;
+}
+
+/* Nodes keep their order, so that a large cluster's record does not change with each move. A map in
+ * which a partition has no owner removes no node, because it may be that of a minority.
+ */
+static void note_map(struct godwit_cluster *cluster, const struct client_map *map)
+{
+	const struct client_nodes *old = &cluster->nodes;
+	const bool keeps_all = has_gaps(map);
+	struct client_nodes new = { .count = 0 };
+
+	for (uint32_t i = 0; i < old->count; i++) {
+		if (names(map, old->addresses[i]))
+			add(&new, old->addresses[i]);
+	}
+	for (uint32_t i = 0; i < map->node_count; i++)
+		add(&new, wire_map_node_address(&map->nodes[i], 0));
+	for (uint32_t i = 0; i < old->count && keeps_all; i++)
+		add(&new, old->addresses[i]);
+	new.count = new.end;
+	for (uint32_t i = 0; i < old->end; i++)
+		add(&new, old->addresses[i]);
+	if (memcmp(&new, old, sizeof(new)) == 0)
+		return;
+	for (uint32_t i = 0; i < new.count && old->end > 0; i++) {
+		if (client_nodes_find(old, old->end, new.addresses[i]) == old->end)
+			cluster->has_new_node = true;
+	}
+	cluster->nodes = new;
+	cluster->serial++;
+}
+
+bool client_cluster_exchange(struct godwit_cluster *cluster, const struct client_map *map,
+			     struct client_nodes *nodes, uint32_t *serial)
+{
+	if (!try_lock(&cluster->nodes_lock))
+		return false;
+	if (map)
+		note_map(cluster, map);
+	*nodes = cluster->nodes;
+	*serial = cluster->serial;
+	cluster->nodes_lock = 0;
+	return true;
+}
+
+/* ---- the ticket ---- */
+
+bool client_cluster_log_in(struct godwit_cluster *cluster, struct client_login *login,
+			   uint64_t now_us)
+{
+	struct client_login *shared = &cluster->login;
+	uint8_t *burst = login->burst;
+	bool is_new;
+
+	if (!try_lock(&cluster->login_lock)) {
+		login->fetch_us = now_us + CLIENT_LOGIN_POLL_US;
+		return false;
+	}
+	/* A handle that comes with the newest ticket wants a newer one. */
+	if (shared->status == GODWIT_OK && (atomic_exchange(&cluster->has_new_node, false) ||
+					    login->fetched_us == shared->fetched_us))
+		client_login_doubt(shared);
+	shared->cluster_tag = cluster->tag;
+	client_login_tick(shared, now_us);
+	/* A node may have joined while that fetch was under way. */
+	if (cluster->has_new_node)
+		client_login_doubt(shared);
+	is_new = login->fetched_us != shared->fetched_us ||
+		 login->ticket.size != shared->ticket.size;
+	*login = *shared;
+	login->burst = burst;
+	cluster->login_lock = 0;
+	return is_new;
+}

@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Decides which cluster a handle belongs to. */
+#include "dataplane/client/client_known.h"
+
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "dataplane/client/client.h"
+#include "dataplane/client/client_handshake.h"
+
+/* Another cluster at a given address is taken after the own one has been silent for this long. */
+#define SILENCE_US 1000000u
+/* It takes this long if both have run at the same time, and no host name leads to the other. */
+#define RIVAL_SILENCE_US 10000000u
+
+/* ---- following the record ---- */
+
+/* The session sends no further request, and is opened anew when its last one has ended. */
+static void outdate(struct godwit *client, struct client_session *session)
+{
+	session->is_outdated = true;
+	client_session_activate(client, session);
+	if (client->fetch.via == session)
+		client->fetch.via = NULL;
+}
+
+/* A node that tells no tag is trusted only until the handle changes its cluster. */
+static void follow_tag(struct godwit *client)
+{
+	struct client_known *known = &client->known;
+	const uint32_t tag = known->cluster->tag;
+	const bool is_change = known->tag != WIRE_CLUSTER_UNTOLD;
+
+	if (tag == known->tag)
+		return;
+	known->tag = tag;
+	for (uint32_t i = 0; i < CLIENT_BUCKET_COUNT; i++) {
+		for (struct client_session *at = client->buckets[i]; at; at = at->next_of_bucket) {
+			if (at->state == CLIENT_SESSION_OPEN && at->cluster_tag != tag &&
+			    (is_change || at->cluster_tag != WIRE_CLUSTER_UNTOLD))
+				outdate(client, at);
+		}
+	}
+	if (!is_change)
+		return;
+	known->has_news = false;
+	known->strangers = (struct client_strangers){ .first_us = 0 };
+	client_map_want_anew(client, NULL);
+}
+
+/* A handle that has been idle would otherwise try one former node after the other. */
+static void leave_former_nodes(struct godwit *client)
+{
+	const struct client_nodes *nodes = &client->known.nodes;
+	const struct client_map *map = &client->map;
+
+	for (uint32_t p = 0; p < map->partition_count && nodes->count < CLIENT_NODES_MAX; p++) {
+		if (map->routes[p] &&
+		    client_nodes_find(nodes, nodes->count,
+				      wire_map_node_address(&map->nodes[map->owners[p]], 0)) ==
+			    nodes->count) {
+			client_map_leave_if_unused(client, map->routes[p]);
+			client_map_want(client, NULL, false);
+		}
+	}
+}
+
+void client_known_tick(struct godwit *client)
+{
+	struct client_known *known = &client->known;
+	const uint32_t serial = known->serial;
+
+	follow_tag(client);
+	if (!client_known_is_due(known) ||
+	    !client_cluster_exchange(known->cluster, known->has_news ? &client->map : NULL,
+				     &known->nodes, &known->serial))
+		return;
+	if (known->serial != serial) {
+		known->strangers.replaced = 0;
+		leave_former_nodes(client);
+	}
+	if (known->has_news && known->cluster->has_new_node)
+		client->login.fetch_us = 0;
+	known->has_news = false;
+}
+
+void client_known_on_map(struct godwit *client)
+{
+	struct client_session *home = client->map.home;
+
+	client->known.has_news = true;
+	/* A node that names owners has become a member, and the next handshake tells of which cluster. */
+	if (home->cluster_tag == WIRE_CLUSTER_NONE_YET && client->map.node_count > 0)
+		outdate(client, home);
+}
+
+/* Of several handles that find a cluster at the same time, the first one decides. */
+static void propose(struct godwit *client, uint32_t tag)
+{
+	uint32_t expected = client->known.tag;
+
+	atomic_compare_exchange_strong(&client->known.cluster->tag, &expected, tag);
+	follow_tag(client);
+}
+
+void client_known_on_grant(struct godwit *client, struct client_session *session, uint32_t tag)
+{
+	session->cluster_tag = tag;
+	session->is_outdated = false;
+	if (client->known.tag == WIRE_CLUSTER_UNTOLD && tag > WIRE_CLUSTER_NONE_YET)
+		propose(client, tag);
+}
+
+/* ---- strangers ---- */
+
+/* Returns the address of the first port of the node that has sent 'reply'. */
+static struct node_address first_port_of(const struct client_session *session,
+					 const struct wire_hello_reply *reply)
+{
+	return node_address_of_ip(session->address.ip,
+				  (uint16_t)(session->address.port - reply->worker_index));
+}
+
+/* Behind NAT, a node answers at another address than that of the map, which the reply then names. */
+static void note_stranger(struct godwit *client, const struct client_session *session,
+			  const struct wire_hello_reply *reply)
+{
+	const uint64_t pause_us = 2 * client_pace_patience_us(&session->pace, UINT32_MAX);
+	const struct node_address first = first_port_of(session, reply);
+	struct client_known *known = &client->known;
+	struct client_strangers *strangers = &known->strangers;
+
+	if (known->cluster->served_us >= strangers->first_us)
+		*strangers = (struct client_strangers){ .first_us = client->now_us };
+	if (strangers->last_us == 0 || client->now_us > strangers->last_us + pause_us ||
+	    !client->fetch.is_wanted)
+		strangers->asking_us = client->now_us;
+	strangers->last_us = client->now_us;
+	strangers->address = first;
+	for (uint32_t i = 0; i < known->nodes.count; i++) {
+		const struct node_address *node = &known->nodes.addresses[i];
+
+		if (node_address_equals(node, &first) ||
+		    (reply->ipv4 == session->node_ipv4 && reply->ipv4 == node_address_alias(node) &&
+		     reply->base_port == node->port))
+			strangers->replaced |= UINT64_C(1) << i;
+	}
+}
+
+static bool are_all_replaced(const struct client_known *known)
+{
+	return known->nodes.count < CLIENT_NODES_MAX &&
+	       known->strangers.replaced == (UINT64_C(1) << known->nodes.count) - 1;
+}
+
+/* A short call adds to the silence of earlier calls, but the own cluster gets half of it to answer. */
+static bool is_silent_enough(const struct godwit *client, const struct wire_hello_reply *reply)
+{
+	const struct client_known *known = &client->known;
+	const bool is_younger =
+		known->cluster->served_us + reply->uptime_ms * UINT64_C(1000) <= client->now_us;
+	const uint64_t silence_us =
+		is_younger || client->seeds.has_names ? SILENCE_US : RIVAL_SILENCE_US;
+
+	return client->now_us >= known->strangers.first_us + silence_us &&
+	       client->now_us >=
+		       known->strangers.asking_us + MIN(SILENCE_US, client->timeout_us / 2);
+}
+
+/* A name counts only with the addresses that it has had since the strangers began to answer. */
+static bool is_given(struct godwit *client, const struct client_session *session,
+		     const struct wire_hello_reply *reply)
+{
+	const uint64_t since_us = client->known.strangers.first_us;
+	struct client_seeds *seeds = &client->seeds;
+
+	if (seeds->has_names && seeds->found_us < since_us &&
+	    client->now_us >= seeds->look_up_after_us) {
+		client_seeds_look_up(seeds, &client->world, true);
+		client_now_us(client);
+	}
+	return client_seeds_have(seeds, session->address, since_us) ||
+	       client_seeds_have(seeds, first_port_of(session, reply), since_us);
+}
+
+bool client_known_admits(struct godwit *client, struct client_session *session, uint32_t tag,
+			 const struct wire_hello_reply *reply)
+{
+	struct client_known *known = &client->known;
+
+	follow_tag(client);
+	if (tag == WIRE_CLUSTER_UNTOLD || known->tag == WIRE_CLUSTER_UNTOLD)
+		return true;
+	if (tag == WIRE_CLUSTER_NONE_YET)
+		return false;
+	if (tag != known->tag) {
+		note_stranger(client, session, reply);
+		if ((are_all_replaced(known) || is_silent_enough(client, reply)) &&
+		    is_given(client, session, reply))
+			propose(client, tag);
+	}
+	if (tag == known->tag)
+		client_known_note_answer(known, client->now_us);
+	return tag == known->tag;
+}
+
+bool godwit_stranger(const struct godwit *client, char *address, size_t address_size)
+{
+	const struct client_strangers *strangers = &client->known.strangers;
+	char whole[NODE_ADDRESS_TEXT_SIZE];
+
+	if (strangers->last_us == 0 || client->now_us > strangers->last_us + client->timeout_us)
+		return false;
+	snprintf(address, address_size, "%s", node_address_format(&strangers->address, whole));
+	return true;
+}

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Results that are collected as an array: each comes once, with its value, also at the end of a handle. */
+#include "tests/unit/dataplane/client/fake_server.h"
+#include "tests/unit/unit.h"
+
+static struct fake_server *open_with(uint32_t pending_max)
+{
+	struct fake_server *fake = fake_server_create(1, 1, 8);
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
+
+	options.pending_max = pending_max;
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, &options), GODWIT_OK);
+	CU_ASSERT_EQUAL(godwit_set(fake->client, "a", 1, "apple", 5, GODWIT_NO_TTL, NULL),
+			GODWIT_OK);
+	CU_ASSERT_EQUAL(godwit_set(fake->client, "e", 1, "", 0, GODWIT_NO_TTL, NULL), GODWIT_OK);
+	return fake;
+}
+
+static void each_result_comes_once_with_its_tag(void)
+{
+	static const struct godwit_key keys[] = { { "a", 1 }, { "e", 1 }, { "none", 4 } };
+	struct fake_server *fake = open_with(0);
+	struct godwit_completion done[3];
+	enum godwit_status refusal = GODWIT_BUSY;
+
+	CU_ASSERT_EQUAL(godwit_enqueue_gets(fake->client, keys, 3, UINT64_MAX - 2, &refusal), 3);
+	CU_ASSERT_EQUAL(refusal, GODWIT_OK);
+	fake_server_settle(fake);
+	CU_ASSERT_EQUAL_FATAL(godwit_collect(fake->client, done, 2), 2);
+
+	/* Other calls leave the values alone. */
+	CU_ASSERT_EQUAL(godwit_get(fake->client, "a", 1, NULL), GODWIT_OK);
+	CU_ASSERT(done[0].tag == UINT64_MAX - 2 && done[0].result.value_size == 5 &&
+		  memcmp(done[0].result.value, "apple", 5) == 0);
+	CU_ASSERT(done[1].result.status == GODWIT_OK && done[1].result.value &&
+		  done[1].result.value_size == 0);
+	CU_ASSERT_EQUAL(godwit_timeout_ms(fake->client), 0);
+	CU_ASSERT_EQUAL(godwit_collect(fake->client, done, 3), 1);
+	CU_ASSERT(done[0].tag == UINT64_MAX && done[0].result.status == GODWIT_NOT_FOUND);
+	CU_ASSERT_EQUAL(godwit_collect(fake->client, done, 3), 0);
+	CU_ASSERT_EQUAL(godwit_timeout_ms(fake->client), -1);
+	fake_server_destroy(fake);
+}
+
+static void the_first_refusal_ends_a_batch(void)
+{
+	static const struct godwit_key keys[] = { { "a", 1 }, { "", 0 }, { "e", 1 } };
+	struct fake_server *fake = open_with(0);
+	enum godwit_status refusal;
+
+	CU_ASSERT_EQUAL(godwit_enqueue_gets(fake->client, keys, 3, 0, &refusal), 1);
+	CU_ASSERT(refusal == GODWIT_INVALID_ARGUMENT && godwit_pending(fake->client) == 1);
+	CU_ASSERT_EQUAL(godwit_enqueue(fake->client, NULL, 1, 0, &refusal), 0);
+	CU_ASSERT_EQUAL(refusal, GODWIT_INVALID_ARGUMENT);
+	fake_server_destroy(fake);
+}
+
+static void results_count_as_pending_until_they_are_collected(void)
+{
+	static const struct godwit_key keys[] = { { "a", 1 }, { "a", 1 }, { "a", 1 } };
+	struct fake_server *fake = open_with(2);
+	struct godwit_completion done;
+	enum godwit_status refusal;
+
+	CU_ASSERT_EQUAL(godwit_enqueue_gets(fake->client, keys, 3, 0, &refusal), 2);
+	CU_ASSERT_EQUAL(refusal, GODWIT_BUSY);
+	fake_server_settle(fake);
+	CU_ASSERT_EQUAL(godwit_enqueue_gets(fake->client, keys, 3, 0, NULL), 0);
+	CU_ASSERT_EQUAL(godwit_collect(fake->client, &done, 1), 1);
+	CU_ASSERT_EQUAL(godwit_enqueue_gets(fake->client, keys, 3, 0, NULL), 1);
+	fake_server_destroy(fake);
+}
+
+static void cancelling_tells_which_writes_were_sent(void)
+{
+	static const struct godwit_operation operations[] = {
+		{ .opcode = GODWIT_OP_DELETE, .key = "a", .key_size = 1 },
+		{ .opcode = GODWIT_OP_GET, .key = "e", .key_size = 1 },
+		{ .opcode = GODWIT_OP_DELETE, .key = "e", .key_size = 1 },
+	};
+	struct fake_server *fake = open_with(0);
+	struct godwit_completion done[4];
+
+	fake->lose = 1;
+	CU_ASSERT_EQUAL(godwit_enqueue(fake->client, operations, 2, 0, NULL), 2);
+	godwit_flush(fake->client);
+	CU_ASSERT_EQUAL(godwit_enqueue(fake->client, operations + 2, 1, 2, NULL), 1);
+	godwit_cancel(fake->client);
+	CU_ASSERT_EQUAL_FATAL(godwit_collect(fake->client, done, 4), 3);
+	CU_ASSERT(done[0].tag == 0 && done[0].result.status == GODWIT_UNKNOWN);
+	CU_ASSERT(done[1].tag == 1 && done[1].result.status == GODWIT_CLOSED);
+	CU_ASSERT(done[2].tag == 2 && done[2].result.status == GODWIT_CLOSED);
+	CU_ASSERT_EQUAL(godwit_exists(fake->client, "e", 1, NULL), GODWIT_OK);
+	fake_server_destroy(fake);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(each_result_comes_once_with_its_tag),
+		UNIT_TEST(the_first_refusal_ends_a_batch),
+		UNIT_TEST(results_count_as_pending_until_they_are_collected),
+		UNIT_TEST(cancelling_tells_which_writes_were_sent),
+		{ NULL, NULL },
+	};
+
+	return unit_run("client_collect", tests);
+}

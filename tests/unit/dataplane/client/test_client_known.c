@@ -1,0 +1,364 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A handle stays with its cluster, finds one that was created anew, and shares what it has learned. */
+#include <stdio.h>
+
+#include "tests/unit/dataplane/client/fake_server.h"
+#include "tests/unit/unit.h"
+
+#define PARTITIONS 6u
+#define SECOND_US UINT64_C(1000000)
+#define OTHER wire_cluster_tag(2)
+
+static enum godwit_status set_in(struct fake_server *fake, uint32_t partition)
+{
+	char key[16];
+	const size_t size = fake_server_key_in(fake, partition, 0, key);
+
+	return godwit_set(fake->client, key, size, "v", 1, GODWIT_NO_TTL, NULL);
+}
+
+/* Only node 0 is given. The handle has a session at each port, and has then been idle for a minute. */
+static struct fake_server *open_used(uint32_t node_count, uint32_t timeout_ms, const char *name)
+{
+	struct fake_server *fake = fake_server_create(node_count, 2, 8);
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
+	char seeds[64];
+
+	snprintf(seeds, sizeof(seeds), "%s:%u", name ? name : "127.0.0.1", fake->base_port);
+	fake->seeds = seeds;
+	fake->tells = true;
+	options.timeout_ms = timeout_ms;
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, &options), GODWIT_OK);
+	fake->seeds = NULL;
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		CU_ASSERT_EQUAL(set_in(fake, p), GODWIT_OK);
+	fake->now_us += 60 * SECOND_US;
+	return fake;
+}
+
+/* Another process answers at the node's address, and would execute anything. */
+static void replace(struct fake_server *fake, uint32_t node, uint32_t tag)
+{
+	fake->cluster_tags[node] = tag;
+	fake->forwards = true;
+	for (uint32_t i = 0; i < fake->port_count; i++) {
+		if (fake->ports[i].node == node) {
+			fake->ports[i].token = 0;
+			fake->ports[i].requests = 0;
+		}
+	}
+}
+
+static void set_dead(struct fake_server *fake, uint32_t node, bool is_dead)
+{
+	for (uint32_t i = 0; i < fake->port_count; i++) {
+		if (fake->ports[i].node == node)
+			fake->ports[i].is_dead = is_dead;
+	}
+}
+
+static void give_all_to(struct fake_server *fake, uint16_t node)
+{
+	for (uint32_t p = 0; p < fake->partition_count; p++)
+		fake->owners[p] = node;
+	fake->map_version++;
+}
+
+static uint64_t requests_at(const struct fake_server *fake, uint32_t node)
+{
+	return fake->ports[2 * node].requests + fake->ports[2 * node + 1].requests;
+}
+
+/* ---- strangers ---- */
+
+static void expect_to_stay(uint32_t node, uint32_t tag)
+{
+	struct fake_server *fake = open_used(3, 0, NULL);
+
+	replace(fake, node, tag);
+	give_all_to(fake, 1);
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		CU_ASSERT_EQUAL(set_in(fake, (node + p) % PARTITIONS), GODWIT_OK);
+	CU_ASSERT_EQUAL(requests_at(fake, node), 0);
+	fake_server_destroy(fake);
+}
+
+static void a_stranger_at_a_former_address_gets_no_request(void)
+{
+	expect_to_stay(2, OTHER);
+}
+
+static void a_stranger_at_a_given_address_gets_no_request(void)
+{
+	expect_to_stay(0, OTHER);
+}
+
+static void a_node_that_may_join_any_cluster_gets_no_request(void)
+{
+	expect_to_stay(2, WIRE_CLUSTER_NONE_YET);
+}
+
+static void a_stranger_is_silence_and_is_named(void)
+{
+	struct fake_server *fake = open_used(3, 0, NULL);
+	char address[GODWIT_ADDRESS_SIZE_MAX], expected[GODWIT_ADDRESS_SIZE_MAX];
+
+	CU_ASSERT_FALSE(godwit_stranger(fake->client, address, sizeof(address)));
+	replace(fake, 2, OTHER);
+	set_dead(fake, 0, true);
+	set_dead(fake, 1, true);
+	for (uint32_t i = 0; i < 30; i++)
+		CU_ASSERT_EQUAL(set_in(fake, 2), GODWIT_NO_SERVER);
+	CU_ASSERT_EQUAL(requests_at(fake, 2), 0);
+	snprintf(expected, sizeof(expected), "127.0.0.3:%u", fake->base_port);
+	CU_ASSERT_TRUE(godwit_stranger(fake->client, address, sizeof(address)));
+	CU_ASSERT_STRING_EQUAL(address, expected);
+	fake_server_destroy(fake);
+}
+
+static void a_pause_of_the_own_cluster_does_not_lead_to_a_rival(void)
+{
+	struct fake_server *fake = open_used(3, 0, NULL);
+
+	replace(fake, 0, OTHER);
+	set_dead(fake, 1, true);
+	set_dead(fake, 2, true);
+	for (uint32_t i = 0; i < 8; i++)
+		CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_NO_SERVER);
+	give_all_to(fake, 1);
+	set_dead(fake, 1, false);
+	CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
+	CU_ASSERT_EQUAL(requests_at(fake, 0), 0);
+	fake_server_destroy(fake);
+}
+
+/* The stranger answers faster than the own cluster, and the time between the calls is no silence. */
+static void an_idle_hour_is_no_silence(void)
+{
+	struct fake_server *fake = open_used(3, 400, NULL);
+
+	replace(fake, 0, OTHER);
+	set_dead(fake, 1, true);
+	set_dead(fake, 2, true);
+	CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_NO_SERVER);
+	fake->now_us += 3600 * SECOND_US;
+	give_all_to(fake, 1);
+	set_dead(fake, 1, false);
+	set_dead(fake, 2, false);
+	CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
+	CU_ASSERT_EQUAL(requests_at(fake, 0), 0);
+	fake_server_destroy(fake);
+}
+
+static void an_old_address_of_a_name_is_not_given(void)
+{
+	struct fake_server *fake = open_used(2, 0, "cache");
+
+	for (uint32_t i = 0; i < FAKE_NAME_MAX; i++)
+		fake->names[i] = FAKE_NO_NODE;
+	replace(fake, 0, OTHER);
+	replace(fake, 1, OTHER);
+	for (uint32_t i = 0; i < 20; i++)
+		CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_NO_SERVER);
+	CU_ASSERT_EQUAL(requests_at(fake, 0), 0);
+	fake_server_destroy(fake);
+}
+
+/* ---- a cluster that was created anew ---- */
+
+static struct fake_server *create_anew(uint32_t node_count, uint32_t timeout_ms, const char *name)
+{
+	struct fake_server *fake = open_used(node_count, timeout_ms, name);
+
+	fake_server_forget(fake, true);
+	fake->now_us += SECOND_US;
+	for (uint32_t node = 0; node < node_count; node++)
+		replace(fake, node, OTHER);
+	return fake;
+}
+
+/* Returns how long it took until a write succeeded. */
+static uint64_t write_until_done(struct fake_server *fake, uint32_t partition, uint64_t pause_us)
+{
+	const uint64_t start_us = fake->now_us;
+	enum godwit_status status;
+
+	for (uint32_t i = 0; (status = set_in(fake, partition)) != GODWIT_OK && i < 100; i++) {
+		CU_ASSERT(status == GODWIT_NO_SERVER || status == GODWIT_TIMEOUT);
+		fake->now_us += pause_us;
+	}
+	CU_ASSERT_EQUAL(status, GODWIT_OK);
+	return fake->now_us - start_us;
+}
+
+static void a_restarted_single_node_is_found_at_once(void)
+{
+	for (uint32_t p = 0; p < 2; p++) {
+		struct fake_server *fake = create_anew(1, 0, p ? "cache" : NULL);
+
+		CU_ASSERT_EQUAL(write_until_done(fake, 1, 0), 0);
+		fake_server_destroy(fake);
+	}
+}
+
+static void a_new_cluster_at_all_addresses_serves_the_first_call(void)
+{
+	for (uint32_t p = 0; p < 3; p++) {
+		struct fake_server *fake = create_anew(3, 0, NULL);
+
+		CU_ASSERT(write_until_done(fake, p, 0) < SECOND_US / 2);
+		fake_server_destroy(fake);
+	}
+}
+
+static void a_new_cluster_at_one_address_is_found_after_a_second(void)
+{
+	for (uint32_t p = 0; p < 3; p++) {
+		struct fake_server *fake = create_anew(3, 0, NULL);
+		uint64_t took_us;
+
+		set_dead(fake, 2, true);
+		give_all_to(fake, 0);
+		took_us = write_until_done(fake, p, 0);
+		CU_ASSERT(took_us >= SECOND_US && took_us < 2 * SECOND_US);
+		fake_server_destroy(fake);
+	}
+}
+
+static void short_and_rare_calls_find_a_new_cluster(void)
+{
+	struct fake_server *fake = create_anew(3, 100, NULL);
+
+	set_dead(fake, 2, true);
+	give_all_to(fake, 0);
+	CU_ASSERT(write_until_done(fake, 0, 60 * SECOND_US) < 200 * SECOND_US);
+	fake_server_destroy(fake);
+}
+
+static void a_rival_is_taken_after_ten_seconds(void)
+{
+	struct fake_server *fake = open_used(2, 0, NULL);
+	uint64_t took_us;
+
+	replace(fake, 0, OTHER);
+	set_dead(fake, 1, true);
+	give_all_to(fake, 0);
+	took_us = write_until_done(fake, 0, 0);
+	CU_ASSERT(took_us >= 10 * SECOND_US && took_us < 11 * SECOND_US);
+	fake_server_destroy(fake);
+}
+
+/* The old cluster's node comes back, and still knows the session. */
+static void the_old_cluster_gets_no_request_after_a_change(void)
+{
+	struct fake_server *fake = open_used(2, 0, "cache");
+	uint64_t requests;
+
+	replace(fake, 0, OTHER);
+	set_dead(fake, 1, true);
+	CU_ASSERT(write_until_done(fake, 0, 0) < 2 * SECOND_US);
+	set_dead(fake, 1, false);
+	requests = requests_at(fake, 1);
+	(void)set_in(fake, 1);
+	CU_ASSERT_EQUAL(requests_at(fake, 1), requests);
+	fake_server_destroy(fake);
+}
+
+/* ---- nodes that tell no cluster ---- */
+
+static void nodes_of_the_last_release_serve_beside_new_ones(void)
+{
+	struct fake_server *fake = open_used(3, 0, NULL);
+
+	replace(fake, 2, WIRE_CLUSTER_UNTOLD);
+	CU_ASSERT_EQUAL(set_in(fake, 2), GODWIT_OK);
+	CU_ASSERT(requests_at(fake, 2) > 0);
+	fake_server_destroy(fake);
+}
+
+static void a_client_that_came_before_its_cluster_learns_it(void)
+{
+	struct fake_server *fake = fake_server_create(1, 1, 8);
+
+	fake->cluster_tags[0] = WIRE_CLUSTER_NONE_YET;
+	give_all_to(fake, WIRE_MAP_NO_OWNER);
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, NULL), GODWIT_OK);
+	CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_UNAVAILABLE);
+	fake->cluster_tags[0] = OTHER;
+	give_all_to(fake, 0);
+	for (uint32_t i = 0; i < 4; i++) {
+		CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
+		fake->now_us += SECOND_US;
+	}
+	CU_ASSERT_EQUAL(fake->client->known.cluster->tag, OTHER);
+	fake_server_destroy(fake);
+}
+
+/* ---- several handles ---- */
+
+static void a_new_handle_needs_no_given_node(void)
+{
+	for (uint32_t i = 0; i < 2; i++) {
+		struct fake_server *fake = open_used(3, 0, NULL);
+		struct godwit *first;
+
+		replace(fake, 0, OTHER);
+		set_dead(fake, 0, i);
+		give_all_to(fake, 2);
+		first = fake_server_switch(fake, NULL);
+		CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
+		CU_ASSERT_EQUAL(requests_at(fake, 0), 0);
+		godwit_close(first);
+		fake_server_destroy(fake);
+	}
+}
+
+static void an_idle_handle_follows_the_others_to_new_hosts(void)
+{
+	struct fake_server *fake = fake_server_create(2, 2, 8);
+	struct godwit *idle, *busy;
+	uint64_t start_us;
+
+	give_all_to(fake, 0);
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, NULL), GODWIT_OK);
+	CU_ASSERT_EQUAL(set_in(fake, 1), GODWIT_OK);
+	idle = fake_server_switch(fake, NULL);
+	give_all_to(fake, 1);
+	for (uint32_t i = 0; i < 3; i++) {
+		fake->now_us += 10 * SECOND_US;
+		CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
+	}
+	set_dead(fake, 0, true);
+	busy = fake_server_switch(fake, idle);
+	start_us = fake->now_us;
+	CU_ASSERT_EQUAL(set_in(fake, 1), GODWIT_OK);
+	CU_ASSERT(fake->now_us - start_us < SECOND_US / 20);
+	godwit_close(busy);
+	fake_server_destroy(fake);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_stranger_at_a_former_address_gets_no_request),
+		UNIT_TEST(a_stranger_at_a_given_address_gets_no_request),
+		UNIT_TEST(a_node_that_may_join_any_cluster_gets_no_request),
+		UNIT_TEST(a_stranger_is_silence_and_is_named),
+		UNIT_TEST(a_pause_of_the_own_cluster_does_not_lead_to_a_rival),
+		UNIT_TEST(an_idle_hour_is_no_silence),
+		UNIT_TEST(an_old_address_of_a_name_is_not_given),
+		UNIT_TEST(a_restarted_single_node_is_found_at_once),
+		UNIT_TEST(a_new_cluster_at_all_addresses_serves_the_first_call),
+		UNIT_TEST(a_new_cluster_at_one_address_is_found_after_a_second),
+		UNIT_TEST(short_and_rare_calls_find_a_new_cluster),
+		UNIT_TEST(a_rival_is_taken_after_ten_seconds),
+		UNIT_TEST(the_old_cluster_gets_no_request_after_a_change),
+		UNIT_TEST(nodes_of_the_last_release_serve_beside_new_ones),
+		UNIT_TEST(a_client_that_came_before_its_cluster_learns_it),
+		UNIT_TEST(a_new_handle_needs_no_given_node),
+		UNIT_TEST(an_idle_handle_follows_the_others_to_new_hosts),
+		{ NULL, NULL },
+	};
+
+	return unit_run("client_known", tests);
+}
