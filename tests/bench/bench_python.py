@@ -71,6 +71,25 @@ def gather_rate(seconds):
     return figure
 
 
+def async_cost(blocking, seconds):
+    """The CPU time of get_many of 100 keys with asyncio, divided by that of the blocking call: the median of rounds that take turns."""
+    async def measure():
+        ratios, end = [], time.perf_counter() + seconds
+        async with godwit.AsyncClient(ADDRESS) as client:
+            while time.perf_counter() < end:
+                start = time.process_time()
+                for _ in range(20):
+                    blocking.get_many(keys)
+                middle = time.process_time()
+                for _ in range(20):
+                    await client.get_many(keys)
+                ratios.append((time.process_time() - middle) / (middle - start))
+        return statistics.median(ratios)
+
+    keys = KEYS[:100]
+    return asyncio.run(measure())
+
+
 def main():
     seconds = float(sys.argv[1]) if sys.argv[1:] else 1
     servers = [subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for command in (NODE, MEMCACHED)]
@@ -89,6 +108,7 @@ def main():
             figures = [rate(lambda client=client, call=call: call(client), seconds, calls) for client in clients]
             print(f"{name:24}{figures[0]:10,.0f}{figures[1]:12,.0f}", flush=True)
         print(f"{'asyncio.gather of 100':24}{gather_rate(seconds):10,.0f}")
+        print(f"CPU time of get_many of 100, asyncio / blocking: {async_cost(clients[0], seconds):.2f}")
     finally:
         for server in servers:
             server.terminate()

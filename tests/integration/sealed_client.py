@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The Python package as the user "shop" of test_tickets.sh: sealed_client.py FOLDER [replay]."""
+"""The Python package as the user "shop" of test_tickets.sh: sealed_client.py FOLDER [replay | crowd]."""
 import asyncio
+import concurrent.futures
 import os
 import pathlib
 import select
@@ -54,6 +55,25 @@ def count(client, key, seconds):
 async def ask_async():
     async with godwit.AsyncClient("127.0.0.1", timeout=20, login=login()) as client:
         assert await client.get("shop:1400") == b"v" * 1400
+
+
+def connections():
+    names, values = (line.split() for line in pathlib.Path("/proc/net/snmp").read_text().splitlines() if line.startswith("Tcp:"))
+    return int(values[names.index("ActiveOpens")])
+
+
+def crowd():
+    """The threads of a client that has no ticket yet make their first calls together."""
+    client = godwit.Client("127.0.0.1", timeout=20, connect_timeout=0, login=login(admin="127.0.0.1:7781"))
+    before, start = connections(), threading.Barrier(256)
+
+    def count_once(_):
+        start.wait()
+        return client.increment("shop:crowd", initial=1)
+
+    with concurrent.futures.ThreadPoolExecutor(start.parties) as threads:
+        assert sorted(threads.map(count_once, range(start.parties))) == list(range(1, start.parties + 1))
+    assert connections() - before == 1, connections() - before
 
 
 def main():
@@ -114,7 +134,9 @@ def replay():
     assert client.get("shop:n") == b"1"
 
 
-if sys.argv[2:]:
+if sys.argv[2:] == ["crowd"]:
+    crowd()
+elif sys.argv[2:]:
     replay()
 else:
     main()

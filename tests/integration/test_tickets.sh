@@ -94,6 +94,7 @@ test_godwitctl_has_its_users_rights() {
 	expect_match "message" "$(cat "$WORK/output")" 'mismatch'
 
 	expect_match "a ticket" "$(post https://127.0.0.1:7781)" '"lifetime_s": 3600,.*"ticket": "[0-9a-f]{202}"'
+	expect_match "its cluster" "$(post https://127.0.0.1:7781)" '"cluster_id": "[0-9a-f]{16}",.*"logins": \['
 	expect_match "too long" "$(post https://127.0.0.1:7781 '{"lifetime_s": 3601}')" '"code": 400'
 	expect_match "without TLS" "$(post http://127.0.0.1:7780)" '"code": 403'
 	! as admin cluster check --wide | grep 'data port' || fail "the data port is named as open"
@@ -117,6 +118,14 @@ test_python_renews_tickets_forks_and_outlives_a_restart() {
 	"$GODWITCTL" user remove "$FILES/users" shop
 	wait $client || fail "$(cat "$WORK/python")"
 	sed -i "/^$client\$/d" "$WORK/pids"
+	node_stop a
+}
+
+test_256_python_threads_share_one_login() {
+	skip_when_sanitized
+	lone_node
+	in_net a env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
+		python3 -B "$TOP/tests/integration/sealed_client.py" "$FILES" crowd >"$WORK/output" 2>&1 || fail "the crowd"
 	node_stop a
 }
 

@@ -1,21 +1,17 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The client for asyncio: one socket, which the event loop watches, and any number of calls that wait."""
 import asyncio
-import ctypes
-import itertools
-from asyncio import Future
 from typing import Any, AnyStr, Callable, Iterable, Mapping, Optional, TypeVar, Union, cast
 
-from godwit import native, operation
+from godwit import operation
 from godwit.call import Call, call_of
-from godwit.errors import GodwitError, error_of, failure_of
-from godwit.handle import Handle, Login, Settings
-from godwit.native import LIBRARY, Status
+from godwit.errors import GodwitError
+from godwit.handle import Cluster, Handle, Login, Settings
+from godwit.native import LIBRARY
 from godwit.operation import Item, Key, Operation, Value
+from godwit.pending import Pending, Work
 
 T = TypeVar("T")
-# A call with more operations submits them in parts of this size, because the library limits the number of pending operations.
-BATCH_SIZE_MAX = 4096
 
 
 def without_port(address: str) -> str:
@@ -39,23 +35,24 @@ class AsyncClient:
     """
 
     def __init__(self, servers: Union[str, Iterable[str]], *, timeout: float = 1.0, local_address: Optional[str] = None,
-                 login: Optional[Login] = None) -> None:
-        """See Client."""
-        self._settings = Settings(servers if isinstance(servers, str) else ",".join(servers), timeout, local_address, login)
-        self._handle = Handle(self._settings)
+                 login: Optional[Login] = None, pending_max: int = 65536) -> None:
+        """See Client. While 'pending_max' operations wait for their results, another one fails at once with UnavailableError."""
+        self._settings = Settings(timeout, local_address, operation.checked("pending_max", pending_max, 1, 2**31))
+        self._handle = Handle(Cluster(servers, login), self._settings)
+        self._pending = Pending(self._handle, pending_max)
         self._loop: Optional[asyncio.AbstractEventLoop] = None
         self._timer: Optional[asyncio.TimerHandle] = None
         self._is_due = False
-        self._callback = native.CALLBACK(self._on_result)
-        self._calls: dict[int, tuple[Operation[Any], Future[Any]]] = {}
-        self._numbers = itertools.count(1)
 
     def close(self) -> None:
-        """Ends the sessions with all nodes. Calls that wait get an error."""
-        if self._loop and self._handle.pointer:
+        """Ends the sessions with all nodes. Calls that wait get an error, which says whether a write may have been executed."""
+        if self._handle.pointer is None:
+            return
+        if self._loop:
             self._loop.remove_reader(LIBRARY.godwit_fd(self._handle.pointer))
         if self._timer:
             self._timer.cancel()
+        self._pending.close()
         self._handle.close()
 
     async def __aenter__(self) -> "AsyncClient":
@@ -126,8 +123,8 @@ class AsyncClient:
 
     def get_many(self, keys: Iterable[AnyStr]) -> Call[dict[AnyStr, bytes]]:
         wanted = operation.list_keys(keys)
-        return self._run_all([operation.get(key) for key in wanted],
-                             lambda values: {key: value for key, value in zip(wanted, values) if value is not None})
+        return self._run_all([], lambda values: {key: value for key, value in zip(wanted, values) if value is not None},
+                             map(operation.encode_key, wanted))
 
     def set_many(self, items: Mapping[AnyStr, Value], ttl: Optional[float] = None) -> Call[None]:
         return self._run_all([operation.set(key, value, ttl) for key, value in operation.pairs_of(items)], lambda _: None)
@@ -146,36 +143,27 @@ class AsyncClient:
 
     # ---- the library and the event loop ----
 
-    def _run_all(self, operations: list[Operation[Any]], combine: Callable[[list[Any]], T]) -> Call[T]:
-        """Executes all operations, also if some fail. 'combine' makes the call's result from their outcomes."""
-        async def run() -> T:
-            outcomes: list[Any] = []
-            for start in range(0, len(operations), BATCH_SIZE_MAX):
-                outcomes += await asyncio.gather(*map(submit, operations[start:start + BATCH_SIZE_MAX]), return_exceptions=True)
-            if failure := failure_of(outcomes):
-                raise failure
-            return combine(outcomes)
+    def _run_all(self, operations: list[Operation[Any]], combine: Callable[[list[Any]], T], keys: Iterable[bytes] = ()) -> Call[T]:
+        """Executes all operations, or reads all keys, also if some fail. 'combine' makes the call's result from their outcomes."""
+        def submit(loop: asyncio.AbstractEventLoop) -> Call[T]:
+            future: Call[T] = Call(loop=loop)
+            self._process_soon(loop)
+            self._pending.add_batch(Work(future, operations, listed, combine))
+            return future
 
-        def submit(wanted: Operation[Any]) -> Future[Any]:
-            try:
-                return self._run(wanted)
-            except GodwitError as error:
-                refused = asyncio.get_running_loop().create_future()
-                refused.set_exception(error)
-                return refused
-
-        return self._begin(lambda loop: call_of(loop.create_task(run())))
+        listed = list(keys)
+        return self._begin(submit)
 
     def _run_in_thread(self, call: Callable[[Handle], T]) -> Call[T]:
         """Makes a call that the library offers only in a blocking form. It gets a handle of its own, with another UDP port."""
-        def run() -> T:
-            handle = Handle(self._settings._replace(local_address=without_port(self._settings.local_address or "")))
+        def run(cluster: Cluster) -> T:
+            handle = Handle(cluster, self._settings._replace(local_address=without_port(self._settings.local_address or "")))
             try:
                 return call(handle)
             finally:
                 handle.close()
 
-        return self._begin(lambda loop: call_of(loop.run_in_executor(None, run)))
+        return self._begin(lambda loop: call_of(loop.run_in_executor(None, run, self._handle.cluster)))
 
     def _run(self, wanted: Operation[T]) -> Call[T]:
         return self._begin(lambda loop: self._submit(loop, wanted))
@@ -197,16 +185,15 @@ class AsyncClient:
         return start(self._attach())
 
     def _submit(self, loop: asyncio.AbstractEventLoop, wanted: Operation[T]) -> Call[T]:
-        number = next(self._numbers)
-        status = LIBRARY.godwit_submit(self._handle.pointer, ctypes.byref(wanted.native), self._callback, number)
-        if status != Status.OK:
-            raise error_of(status, wanted.name())
         future: Call[T] = Call(loop=loop)
-        self._calls[number] = (wanted, future)
-        if not self._is_due:
-            self._is_due = True
-            loop.call_soon(self._process)
+        self._process_soon(loop)
+        self._pending.add_one(wanted, future)
         return future
+
+    def _process_soon(self, loop: asyncio.AbstractEventLoop) -> None:
+        if not self._is_due:
+            loop.call_soon(self._process)
+            self._is_due = True
 
     def _attach(self) -> asyncio.AbstractEventLoop:
         if self._handle.pointer is None:
@@ -225,16 +212,11 @@ class AsyncClient:
             self._timer = None
         if self._handle.pointer is None or self._loop is None:
             return
-        LIBRARY.godwit_process(self._handle.pointer)
-        wait_ms = LIBRARY.godwit_timeout_ms(self._handle.pointer)
-        if wait_ms >= 0:
-            self._timer = self._loop.call_later(wait_ms / 1000, self._process)
-
-    def _on_result(self, number: int, result: Any) -> None:
-        wanted, future = self._calls.pop(number)
-        if future.done() or future.get_loop().is_closed():  # Nobody waits any more.
-            return
         try:
-            future.set_result(self._handle.outcome(wanted, result.contents))
-        except Exception as error:
-            future.set_exception(error)
+            self._pending.collect()
+            wait_ms = LIBRARY.godwit_timeout_ms(self._handle.pointer)
+            if wait_ms >= 0:
+                self._timer = self._loop.call_later(wait_ms / 1000, self._process)
+        except BaseException:  # A signal handler has raised. The other calls go on if the program does.
+            self._process_soon(self._loop)
+            raise

@@ -17,7 +17,7 @@ def _results(count: int) -> "array[int]":
     return array("L", bytes(native.RESULT.size * count))
 
 
-def _spans(pieces: list[bytes]) -> tuple["array[int]", bytes]:
+def spans_of(pieces: list[bytes]) -> tuple["array[int]", bytes]:
     """Pointer and size of each piece: an array of struct godwit_key, or of struct godwit_pair if keys and values take turns. It
     points into the bytes that come with it."""
     joined = b"".join(pieces)
@@ -29,12 +29,12 @@ def _spans(pieces: list[bytes]) -> tuple["array[int]", bytes]:
     return spans, joined
 
 
-def _outcomes(operations: list[Operation[Any]], results: "array[int]") -> list[Any]:
+def _outcomes(handle: Handle, operations: list[Operation[Any]], results: "array[int]") -> list[Any]:
     """What each operation gave. Raises if some failed."""
     outcomes = []
     for number, wanted in enumerate(operations):
         try:
-            outcomes.append(wanted.outcome(native.Result.from_buffer(results, number * native.RESULT.size)))
+            outcomes.append(handle.outcome(wanted, native.Result.from_buffer(results, number * native.RESULT.size)))
         except Exception as error:
             outcomes.append(error)
     failure = failure_of(outcomes)
@@ -48,18 +48,18 @@ def execute(handle: Handle, operations: list[Operation[Any]]) -> list[Any]:
     results = _results(len(operations))
     packed = b"".join([wanted.native for wanted in operations])  # points to keys and values that the operations keep
     LIBRARY.godwit_execute(handle.pointer, packed, len(operations), results.buffer_info()[0])
-    return _outcomes(operations, results)
+    return _outcomes(handle, operations, results)
 
 
 def get_many(handle: Handle, keys: list[AnyStr]) -> dict[AnyStr, bytes]:
     """The values of those keys that there are."""
     results = _results(len(keys))
-    spans, _joined = _spans([operation.encode_key(key) for key in keys])
+    spans, _joined = spans_of([operation.encode_key(key) for key in keys])
     LIBRARY.godwit_get_many(handle.pointer, spans.buffer_info()[0], len(keys), results.buffer_info()[0])
     copy = ctypes.string_at
     found = {key: copy(value, size) for key, (status, value, size, _, _, _) in zip(keys, native.RESULT.iter_unpack(results)) if not status}
     if len(found) < len(keys) and any(status > Status.NOT_FOUND for status, *_ in native.RESULT.iter_unpack(results)):
-        _outcomes([operation.get(key) for key in keys], results)
+        _outcomes(handle, [operation.get(key) for key in keys], results)
     return found
 
 
@@ -71,8 +71,8 @@ def set_many(handle: Handle, items: Mapping[AnyStr, Value], ttl: Optional[float]
         return
     results = _results(len(items))
     pieces = [piece for key, value in pairs for piece in (operation.encode_key(key), operation.encode_value(value))]
-    spans, _joined = _spans(pieces)
+    spans, _joined = spans_of(pieces)
     stored = LIBRARY.godwit_set_many(handle.pointer, spans.buffer_info()[0], len(items), 0 if ttl is None else operation.encode_ttl(ttl),
                                      results.buffer_info()[0])
     if stored < len(items):
-        _outcomes([operation.set(key, value) for key, value in pairs], results)
+        _outcomes(handle, [operation.set(key, value) for key, value in pairs], results)

@@ -4,7 +4,7 @@ from typing import Any, AnyStr, Callable, Iterable, Mapping, Optional, TypeVar, 
 
 from godwit import batch, operation
 from godwit.errors import GodwitError
-from godwit.handle import Handle, Login, Settings
+from godwit.handle import Cluster, Handle, Login, Settings
 from godwit.operation import Item, Key, Operation, Value
 
 T = TypeVar("T")
@@ -22,7 +22,8 @@ class Client:
     may have been executed, and other kinds of GodwitError when a node refuses.
 
     Threads: each thread that is in a call has a handle of libgodwit, with its own socket, for the time of the call. Handles are kept
-    for later calls. Processes: after a fork, parent and child can both use the client; the child gets sockets of its own.
+    for later calls, and share one login. Processes: after a fork, parent and child can both use the client; the child gets sockets of
+    its own.
     """
 
     def __init__(self, servers: Union[str, Iterable[str]], *, timeout: float = 1.0, connect_timeout: float = 3.0,
@@ -35,13 +36,14 @@ class Client:
         local_address    "ADDRESS[:PORT]" to send from; by default the kernel chooses
         login            who the client is; without it, it sends in clear
         """
-        self._settings = Settings(servers if isinstance(servers, str) else ",".join(servers), timeout, local_address, login)
-        self._is_closed = False
-        self._idle = [Handle(self._settings, connect_timeout)]
+        self._settings = Settings(timeout, local_address)
+        # This is None once the client is closed.
+        self._cluster: Optional[Cluster] = Cluster(servers, login)
+        self._idle = [Handle(self._cluster, self._settings, connect_timeout)]
 
     def close(self) -> None:
         """Ends the sessions with all nodes. Calls of other threads may end first."""
-        self._is_closed = True
+        self._cluster = None
         while handle := self._pop():
             handle.close()
 
@@ -192,7 +194,7 @@ class Client:
 
     def _give(self, handle: Handle) -> None:
         self._idle.append(handle)
-        if self._is_closed:
+        if self._cluster is None:
             self.close()
 
     def _pop(self) -> Optional[Handle]:
@@ -204,6 +206,6 @@ class Client:
     def _take(self) -> Handle:
         if handle := self._pop():
             return handle
-        if self._is_closed:
-            raise GodwitError("the client is closed")
-        return Handle(self._settings)
+        if cluster := self._cluster:
+            return Handle(cluster, self._settings)
+        raise GodwitError("the client is closed")

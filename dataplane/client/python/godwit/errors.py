@@ -78,7 +78,15 @@ def error_of(status: int, what: str, effect: str = "Nothing was changed") -> Exc
 def login_error_of(status: int, what: str, reason: str) -> Exception:
     """The same where a failed login was the cause. 'reason' says why it has failed."""
     kind = DeniedError if status == Status.DENIED else UnavailableError
+    if status == Status.TIMEOUT:
+        what += f": {LIBRARY.godwit_status_text(status).decode()}"
     return kind(f"{what}: the login has failed: {reason}. Check the Login's address and port, its CA, and its secret or certificate")
+
+
+def stranger_error_of(status: int, what: str, address: str) -> Exception:
+    """The same where a node of another cluster has answered at 'address'."""
+    return UnavailableError(f"{what}: {LIBRARY.godwit_status_text(status).decode()}. The node at {address} belongs to another cluster, "
+                            "and is ignored. Check that this client's own cluster runs and can be reached")
 
 
 def failure_of(results: list[Any]) -> Optional[Exception]:

@@ -1,18 +1,21 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""One handle of libgodwit. It is used by one thread at a time."""
+"""A handle of libgodwit, which one thread uses at a time, and the record of the cluster, which all handles of a client share."""
 import ctypes
 import dataclasses
 import os
-from typing import NamedTuple, Optional, TypeVar, Union
+from typing import Iterable, NamedTuple, Optional, TypeVar, Union
 
 from godwit import native
-from godwit.errors import error_of, login_error_of
+from godwit.errors import error_of, login_error_of, stranger_error_of
 from godwit.native import LIBRARY, Status
 from godwit.operation import Operation, check_seconds, check_type, encode_ttl, exists
 
 T = TypeVar("T")
 Path = Union[str, "os.PathLike[str]"]
 TIMEOUT_S_MAX = 25
+TEXT_SIZE = 512
+# A failed login or a node of another cluster can be the cause of these.
+UNSERVED = frozenset((Status.DENIED, Status.NO_SERVER, Status.TIMEOUT))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -42,10 +45,9 @@ class Login:
 
 class Settings(NamedTuple):
     """How handles of a client are opened."""
-    servers: str
     timeout: float
     local_address: Optional[str]
-    login: Optional[Login] = None
+    pending_max: int = 0
 
 
 def milliseconds(name: str, seconds: float) -> int:
@@ -61,15 +63,50 @@ def encode_address(name: str, address: str) -> bytes:
     return address.encode()
 
 
+class Cluster:
+    """What the handles of a client know of their cluster, and their login. It is freed when nobody refers to it."""
+
+    def __init__(self, servers: Union[str, Iterable[str]], login: Optional[Login]) -> None:
+        self.pointer = ctypes.c_void_p()
+        self.security = ctypes.c_void_p()
+        self.handles: set[int] = set()
+        self.servers = servers if isinstance(servers, str) else ",".join(servers)
+        if login:
+            check_type(isinstance(login, Login), "login is a godwit.Login", login)
+            self.tls = native.load_tls()
+            if self.tls.godwit_tls_create(ctypes.byref(self.security), ctypes.byref(login.encode())) != Status.OK:
+                raise ValueError(f"login: {self.tls.godwit_tls_error(self.security).decode(errors='replace')}")
+        status = LIBRARY.godwit_cluster_create(ctypes.byref(self.pointer), self.servers.encode(), self.security)
+        if status != Status.OK:
+            raise error_of(status, f"connect to {self.servers}")
+
+    def __del__(self) -> None:
+        """The garbage collector may come here before it comes to the handles, which need the login to close."""
+        while self.handles:
+            LIBRARY.godwit_close(self.handles.pop())
+        LIBRARY.godwit_cluster_release(self.pointer)
+        if self.security:
+            self.tls.godwit_tls_destroy(self.security)
+
+    def check_login(self, status: int, what: str) -> None:
+        """Raises the error for 'what' if a failed login may be the cause of 'status'."""
+        if status in UNSERVED and self.security:
+            reason = ctypes.create_string_buffer(TEXT_SIZE)
+            self.tls.godwit_tls_copy_error(self.security, reason, TEXT_SIZE)
+            if reason.value:
+                raise login_error_of(status, what, reason.value.decode(errors="replace"))
+
+
 class Handle:
     """Is closed when nobody refers to it."""
 
-    def __init__(self, settings: Settings, connect_timeout: float = 0) -> None:
+    def __init__(self, cluster: Cluster, settings: Settings, connect_timeout: float = 0) -> None:
         """Waits 'connect_timeout' seconds for a node; with 0 the first operations do that."""
         self.pointer: Optional[int] = None
-        self.security = ctypes.c_void_p()
+        self.cluster = cluster
         self.result = native.Result()
-        options = native.Options(struct_size=ctypes.sizeof(native.Options), timeout_ms=milliseconds("timeout", settings.timeout))
+        options = native.Options(struct_size=ctypes.sizeof(native.Options), timeout_ms=milliseconds("timeout", settings.timeout),
+                                 pending_max=settings.pending_max)
         if settings.local_address:
             options.local_address = encode_address("local_address", settings.local_address)
         if connect_timeout:
@@ -77,35 +114,20 @@ class Handle:
         else:
             options.no_wait = True
         pointer = ctypes.c_void_p()
-        arguments = (ctypes.byref(pointer), settings.servers.encode(), ctypes.byref(options))
-        if settings.login:
-            check_type(isinstance(settings.login, Login), "login is a godwit.Login", settings.login)
-            self.tls = native.load_tls()
-            if self.tls.godwit_tls_create(ctypes.byref(self.security), ctypes.byref(settings.login.encode())) != Status.OK:
-                raise ValueError(f"login: {self.login_error()}")
-        status = LIBRARY.godwit_open_sealed(*arguments, self.security) if settings.login else LIBRARY.godwit_open(*arguments)
-        if status != Status.OK:
-            self.check_login(status, f"connect to {settings.servers}")
-            raise error_of(status, f"connect to {settings.servers}")
+        status = LIBRARY.godwit_cluster_open(ctypes.byref(pointer), cluster.pointer, ctypes.byref(options))
+        if not pointer.value:
+            cluster.check_login(status, f"connect to {cluster.servers}")
+            raise error_of(status, f"connect to {cluster.servers}")
+        cluster.handles.add(pointer.value)
         self.pointer = pointer.value
-
-    def login_error(self) -> str:
-        """Why the last login has failed, if it has."""
-        return str(self.tls.godwit_tls_error(self.security).decode(errors="replace")) if self.security else ""
-
-    def check_login(self, status: int, what: str) -> None:
-        """Raises the error for 'what' if a failed login is the cause of 'status'."""
-        if status in (Status.DENIED, Status.NO_SERVER) and (reason := self.login_error()):
-            raise login_error_of(status, what, reason)
 
     def close(self) -> None:
         """Ends the sessions. In a child process they are the parent's: there only the copy of the socket is closed."""
         pointer, self.pointer = self.pointer, None
-        if pointer is not None:
+        if pointer is not None and pointer in self.cluster.handles:
+            self.cluster.handles.remove(pointer)
             LIBRARY.godwit_close(pointer)
-        security, self.security = self.security, ctypes.c_void_p()
-        if security:
-            self.tls.godwit_tls_destroy(security)
+            del self.cluster
 
     __del__ = close
 
@@ -115,9 +137,12 @@ class Handle:
         return self.outcome(operation, self.result)
 
     def outcome(self, operation: Operation[T], result: native.Result) -> T:
-        """The same as the operation's, but an error names a failed login as its cause."""
-        if self.security and result.status != Status.OK:
-            self.check_login(result.status, operation.name())
+        """The same as the operation's, but an error names a node of another cluster or a failed login as its cause."""
+        if result.status in UNSERVED:
+            address = ctypes.create_string_buffer(TEXT_SIZE)
+            if result.status != Status.DENIED and LIBRARY.godwit_stranger(self.pointer, address, TEXT_SIZE):
+                raise stranger_error_of(result.status, operation.name(), address.value.decode())
+            self.cluster.check_login(result.status, operation.name())
         return operation.outcome(result)
 
     def ping(self, server: Optional[str]) -> float:

@@ -124,6 +124,18 @@ class Result(ctypes.Structure):
 # The same for struct.iter_unpack(), which reads many results twice as fast as ctypes does.
 RESULT = struct.Struct("".join(getattr(kind, "_type_") for _, kind in Result._fields_))
 
+
+class Completion(ctypes.Structure):
+    """struct godwit_completion"""
+    _fields_ = [
+        ("tag", ctypes.c_uint64),
+        ("result", Result),
+    ]
+
+
+# This reads the tag, the status, the value and its size.
+COMPLETION = struct.Struct(f"Q{RESULT.format[:3]}{RESULT.size - Result.version.offset}x")
+
 CALLBACK = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.POINTER(Result))
 
 # What each function returns, and what it takes.
@@ -132,6 +144,10 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "godwit_status_text": (ctypes.c_char_p, ctypes.c_int),
     "godwit_open": (ctypes.c_int, ctypes.POINTER(ctypes.c_void_p), ctypes.c_char_p, ctypes.POINTER(Options)),
     "godwit_open_sealed": (ctypes.c_int, ctypes.POINTER(ctypes.c_void_p), ctypes.c_char_p, ctypes.POINTER(Options), ctypes.c_void_p),
+    "godwit_cluster_create": (ctypes.c_int, ctypes.POINTER(ctypes.c_void_p), ctypes.c_char_p, ctypes.c_void_p),
+    "godwit_cluster_open": (ctypes.c_int, ctypes.POINTER(ctypes.c_void_p), ctypes.c_void_p, ctypes.POINTER(Options)),
+    "godwit_cluster_release": (None, ctypes.c_void_p),
+    "godwit_stranger": (ctypes.c_bool, ctypes.c_void_p, ctypes.c_char_p, ctypes.c_size_t),
     "godwit_close": (None, ctypes.c_void_p),
     "godwit_execute": (ctypes.c_size_t, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t, ctypes.c_void_p),
     "godwit_get_many": (ctypes.c_size_t, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t, ctypes.c_void_p),
@@ -140,6 +156,10 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "godwit_operation_set_ttl": (ctypes.c_int, ctypes.c_void_p, ctypes.c_uint64),
     "godwit_submit": (ctypes.c_int, ctypes.c_void_p, ctypes.c_void_p, CALLBACK, ctypes.c_void_p),
     "godwit_process": (ctypes.c_size_t, ctypes.c_void_p),
+    "godwit_enqueue": (ctypes.c_size_t, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t, ctypes.c_uint64, ctypes.c_void_p),
+    "godwit_enqueue_gets": (ctypes.c_size_t, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t, ctypes.c_uint64, ctypes.c_void_p),
+    "godwit_collect": (ctypes.c_size_t, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t),
+    "godwit_cancel": (None, ctypes.c_void_p),
     "godwit_fd": (ctypes.c_int, ctypes.c_void_p),
     "godwit_timeout_ms": (ctypes.c_int, ctypes.c_void_p),
     "godwit_ping": (ctypes.c_int, ctypes.c_void_p, ctypes.c_char_p, ctypes.POINTER(ctypes.c_uint64)),
@@ -147,6 +167,7 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
 TLS_FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "godwit_tls_create": (ctypes.c_int, ctypes.POINTER(ctypes.c_void_p), ctypes.POINTER(Login)),
     "godwit_tls_error": (ctypes.c_char_p, ctypes.c_void_p),
+    "godwit_tls_copy_error": (None, ctypes.c_void_p, ctypes.c_char_p, ctypes.c_size_t),
     "godwit_tls_destroy": (None, ctypes.c_void_p),
 }
 

@@ -100,7 +100,7 @@ def _check_ttl(seconds: float, most: float) -> None:
         raise ValueError(f"a TTL is above 0 and at most {int(most)} seconds, or None for ever; not {seconds}")
 
 
-def _checked(name: str, number: int, least: int, most: int) -> int:
+def checked(name: str, number: int, least: int, most: int) -> int:
     """The number; ctypes would cut off what does not fit."""
     check_type(hasattr(number, "__index__"), f"{name} is an integer", number)
     if not least <= number <= most:
@@ -109,7 +109,7 @@ def _checked(name: str, number: int, least: int, most: int) -> int:
 
 
 def _checked_version(version: int) -> int:
-    return _checked("a version", version, *VERSIONS)
+    return checked("a version", version, *VERSIONS)
 
 
 class Operation(Generic[T]):
@@ -131,7 +131,7 @@ class Operation(Generic[T]):
             self.native.version = version
         if flags is not None:
             self.native.opcode = Opcode[opcode.name + "_FLAGS"]
-            self.native.delta = _checked("flags", flags, *FLAGS)
+            self.native.delta = checked("flags", flags, *FLAGS)
         if ttl is not None:
             _check_ttl(ttl, native.TTL_SECONDS_MAX)
             native.LIBRARY.godwit_operation_set_ttl(ctypes.byref(self.native), math.ceil(ttl * 1000))
@@ -259,10 +259,10 @@ def delete(key: Key, version: Optional[int] = None) -> Operation[bool]:
 def _with_numbers(wanted: Operation[T], delta: int, initial: Optional[int], initials: tuple[int, int]) -> Operation[T]:
     if wanted.native.ttl_ms and initial is None:
         raise ValueError("a TTL is for a new counter only: give 'initial' as well, or call touch()")
-    wanted.native.delta = _checked("delta", delta, *NUMBERS)
+    wanted.native.delta = checked("delta", delta, *NUMBERS)
     if initial is not None:
         wanted.native.has_initial = True
-        wanted.native.initial = _checked("initial", initial, *initials)
+        wanted.native.initial = checked("initial", initial, *initials)
     return wanted
 
 

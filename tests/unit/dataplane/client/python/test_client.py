@@ -6,8 +6,10 @@ import gc
 import inspect
 import os
 import socket
+import sys
 import time
 import unittest
+from unittest import mock
 
 import unit
 import godwit
@@ -119,6 +121,69 @@ class AsyncClients(unittest.TestCase):
             with self.assertRaisesRegex(godwit.GodwitError, "the client is closed"):
                 client.get("k")
         asyncio.run(call())
+
+    def test_closing_ends_the_parts_of_a_batch_that_have_not_begun(self):
+        async def call():
+            client = godwit.AsyncClient(self.address, pending_max=2)
+            waiting = client.get_many("a b c d e".split())
+            client.close()
+            with self.assertRaisesRegex(godwit.UnavailableError, "^5 of 5 operations failed.*the handle was closed"):
+                await waiting
+        asyncio.run(call())
+
+    def test_a_call_beyond_pending_max_fails_at_once(self):
+        async def call():
+            async with godwit.AsyncClient(self.address, timeout=0.01, pending_max=2) as client:
+                waiting = [client.get("a"), client.get("b")]
+                with self.assertRaisesRegex(godwit.UnavailableError, "too many operations are pending"):
+                    client.get("c")
+                with self.assertRaisesRegex(godwit.UnavailableError, "^2 of 2 .*too many operations are pending"):
+                    await client.get_many(["c", "d"])
+                await asyncio.gather(*waiting, return_exceptions=True)
+                with self.assertRaisesRegex(godwit.UnavailableError, "no server answers"):
+                    await client.get("c")
+        asyncio.run(call())
+        with self.assertRaisesRegex(ValueError, "pending_max is 1 to"):
+            godwit.AsyncClient(self.address, pending_max=0)
+
+    def interrupt_at(self, line):
+        """Raises at the given line of those that the collecting of results runs. Returns whether there are so many."""
+        def trace(frame, event, _):
+            nonlocal line
+            if event == "line" and (line := line - 1) == 0:
+                raise SystemExit
+            return trace if frame.f_code.co_filename.endswith("pending.py") else None
+
+        async def begin():
+            calls = [client.get("a"), client.set("b", b""), client.get_many(["c", "d"])]
+            time.sleep(0.002)
+            return calls
+
+        loop, client = asyncio.new_event_loop(), godwit.AsyncClient(self.address, timeout=0.001)
+        with mock.patch.object(client, "_process"):
+            calls = loop.run_until_complete(begin())
+        ended = asyncio.gather(*calls, return_exceptions=True)
+        loop.call_soon(client._process)
+        has_exited = False
+        sys.settrace(trace)
+        try:
+            loop.run_until_complete(ended)
+        except SystemExit:
+            has_exited = True
+        finally:
+            sys.settrace(None)
+        self.assertEqual(has_exited, line <= 0)
+        outcomes = loop.run_until_complete(asyncio.wait_for(ended, 20))
+        self.assertEqual([type(outcome) for outcome in outcomes], [godwit.UnavailableError] * 3)
+        client.close()
+        loop.close()
+        return has_exited
+
+    def test_the_exit_of_a_signal_handler_gets_through_and_loses_no_result(self):
+        line = 1
+        while self.interrupt_at(line):
+            line += 1
+        self.assertGreater(line, 40)
 
 
 if __name__ == "__main__":

@@ -11,7 +11,8 @@ from unittest import mock
 import unit
 from godwit import native
 
-STRUCTS = {"godwit_options": native.Options, "godwit_operation": native.Operation, "godwit_result": native.Result}
+STRUCTS = {"godwit_options": native.Options, "godwit_operation": native.Operation, "godwit_result": native.Result,
+           "godwit_completion": native.Completion}
 
 
 def expressions():
@@ -48,6 +49,7 @@ class Native(unittest.TestCase):
         self.assertEqual(native.RESULT.size, native.ctypes.sizeof(native.Result))
         result = native.Result(status=3, value=1 << 40, value_size=5, version=2**64 - 1, number=-7, ttl_ms=2**63)
         self.assertEqual(native.RESULT.unpack(result), (3, 1 << 40, 5, 2**64 - 1, -7, 2**63))
+        self.assertEqual(native.COMPLETION.unpack(native.Completion(2**63, result)), (2**63, 3, 1 << 40, 5))
 
     def test_a_library_that_cannot_be_loaded_is_an_import_error_that_says_what_to_do(self):
         for file, reason in (("/nowhere/libgodwit.so", "cannot open shared object file"), ("libc.so.6", "undefined symbol")):

@@ -1,0 +1,157 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The calls of an AsyncClient that wait for results, and the collecting of those results from libgodwit.
+
+A signal handler can raise between any two lines here. So each step may be repeated, and a call is forgotten only when it has ended.
+"""
+import ctypes
+import itertools
+from asyncio import Future
+from typing import Any, Callable, Optional
+
+from godwit import native, operation
+from godwit.batch import spans_of
+from godwit.errors import error_of, failure_of
+from godwit.handle import Handle
+from godwit.native import LIBRARY, Status
+from godwit.operation import Operation
+
+# A call with more operations submits them in parts of this size, so that none waits its time-out away behind the others.
+PART_SIZE_MAX = 4096
+COMPLETIONS_MAX = 1024
+# The tag of an operation has the number of its call above these bits, and its index in the call in them.
+INDEX_BITS = 28
+INDEX_MASK = (1 << INDEX_BITS) - 1
+
+
+class Work:
+    """The operations of one call, or the keys that it reads. 'combine' makes the result of a batch from its outcomes."""
+    __slots__ = ("future", "operations", "keys", "combine", "count", "submitted", "outcomes", "has_failed")
+
+    def __init__(self, future: Future[Any], operations: list[Operation[Any]], keys: list[bytes],
+                 combine: Optional[Callable[[list[Any]], Any]]) -> None:
+        self.future, self.operations, self.keys, self.combine = future, operations, keys, combine
+        self.count = len(operations or keys)
+        self.submitted = 0
+        self.outcomes: dict[int, Any] = {}
+        self.has_failed = False
+
+    def operation_at(self, index: int) -> Operation[Any]:
+        return operation.get(self.keys[index]) if self.keys else self.operations[index]
+
+    def fail(self, index: int, error: Exception) -> None:
+        self.has_failed = True
+        self.outcomes[index] = error
+
+    def finish(self) -> None:
+        if self.combine is None:
+            (self.future.set_exception if self.has_failed else self.future.set_result)(self.outcomes[0])
+            return
+        outcomes = [*map(self.outcomes.__getitem__, range(self.count))]
+        if self.has_failed and (failure := failure_of(outcomes)):
+            self.future.set_exception(failure)
+        else:
+            self.future.set_result(self.combine(outcomes))
+
+
+class Pending:
+    """The calls that wait on one handle."""
+
+    def __init__(self, handle: Handle, part_size: int) -> None:
+        self._handle = handle
+        self._part_size = min(part_size, PART_SIZE_MAX)
+        self._works: dict[int, Work] = {}
+        self._numbers = itertools.count(1)
+        self._refusal = ctypes.c_int()
+        self._completions = (native.Completion * COMPLETIONS_MAX)()
+        self._bytes = memoryview(self._completions).cast("B")
+        # The array may have results that no call has got, because an exception came between.
+        self._has_unread = False
+        self._is_closing = False
+
+    def add_one(self, wanted: Operation[Any], future: Future[Any]) -> None:
+        """Submits the operation of a call, or raises if the library refuses it."""
+        number, work = next(self._numbers), Work(future, [wanted], [], None)
+        work.submitted = 1
+        self._works[number] = work
+        if not LIBRARY.godwit_enqueue(self._handle.pointer, ctypes.byref(wanted.native), 1, number << INDEX_BITS,
+                                      ctypes.byref(self._refusal)):
+            del self._works[number]
+            raise error_of(self._refusal.value, wanted.name())
+
+    def add_batch(self, work: Work) -> None:
+        """Submits the first part of a batch. An operation that the library refuses fails alone."""
+        number = next(self._numbers)
+        self._works[number] = work
+        self._go_on(number, work)
+
+    def collect(self) -> int:
+        """Lets the library send and receive, and ends the calls that have all their results. Returns the number of new results."""
+        if self._has_unread:
+            self._deliver(COMPLETIONS_MAX)
+        self._has_unread = True
+        count: int = LIBRARY.godwit_collect(self._handle.pointer, self._completions, COMPLETIONS_MAX)
+        self._deliver(count)
+        self._has_unread = False
+        return count
+
+    def close(self) -> None:
+        """Ends all calls. Each operation says whether it may have been executed."""
+        self._is_closing = True
+        LIBRARY.godwit_cancel(self._handle.pointer)
+        while self.collect():
+            pass
+
+    def _deliver(self, count: int) -> None:
+        """Skips the results that have been delivered before, because their values may be gone."""
+        find, copy, results = self._works.get, ctypes.string_at, self._bytes[:count * native.COMPLETION.size]
+        for place, (tag, status, value, size) in enumerate(native.COMPLETION.iter_unpack(results)):
+            work, index = find(tag >> INDEX_BITS), tag & INDEX_MASK
+            if work is None:
+                continue
+            outcomes = work.outcomes
+            if index in outcomes:
+                pass
+            elif work.keys and status < 2:  # This is OK or NOT_FOUND, and numbers are faster than their names.
+                outcomes[index] = None if status else copy(value, size)
+            else:
+                try:
+                    outcomes[index] = self._handle.outcome(work.operation_at(index), self._completions[place].result)
+                except Exception as error:
+                    work.fail(index, error)
+            if len(outcomes) >= work.submitted:
+                self._go_on(tag >> INDEX_BITS, work)
+
+    def _go_on(self, number: int, work: Work) -> None:
+        """Submits the next part of a call that waits for no result, or ends the call."""
+        is_awaited = not work.future.done() and not work.future.get_loop().is_closed()
+        while is_awaited and len(work.outcomes) >= work.submitted < work.count:
+            try:
+                self._submit_part(number, work)
+            except BaseException:  # It is not known how much of the part has been submitted.
+                work.future.cancel()
+                self._works.pop(number)
+                raise
+        if len(work.outcomes) < work.submitted:
+            return
+        if is_awaited:
+            work.finish()
+        del self._works[number]
+
+    def _submit_part(self, number: int, work: Work) -> None:
+        start, end = work.submitted, min(work.submitted + self._part_size, work.count)
+        if work.keys:
+            spans, _joined = spans_of(work.keys[start:end])
+            enqueue, address, size = LIBRARY.godwit_enqueue_gets, spans.buffer_info()[0], 2 * spans.itemsize
+        else:
+            packed = bytearray().join([wanted.native for wanted in work.operations[start:end]])
+            enqueue, address = LIBRARY.godwit_enqueue, ctypes.addressof(ctypes.c_char.from_buffer(packed))
+            size = ctypes.sizeof(native.Operation)
+        index, work.submitted = start, end
+        self._refusal.value = Status.CLOSED
+        while index < end:
+            if not self._is_closing:
+                index += enqueue(self._handle.pointer, address + (index - start) * size, end - index, number << INDEX_BITS | index,
+                                 ctypes.byref(self._refusal))
+            if index < end:
+                work.fail(index, error_of(self._refusal.value, work.operation_at(index).name()))
+                index += 1
