@@ -124,6 +124,8 @@ struct memcached_command {
 	bool wants_cas;
 	/* The key is the last one of a get or gat, which is parsed as one command for each key. */
 	bool ends_line;
+	/* The key is not the only one of its get or gat. */
+	bool has_other_keys;
 	/* The command is an error within a get of many keys, and replaces the earlier keys'
 	 * replies.
 	 */

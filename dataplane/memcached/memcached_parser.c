@@ -113,6 +113,7 @@ static size_t parse_key(struct memcached_parser *parser, const uint8_t *bytes, s
 	command->has_expiry = position->touches;
 	command->expiry = position->expiry;
 	command->ends_line = *key_end == '\n';
+	command->has_other_keys = position->has_key || !command->ends_line;
 	position->has_key = true;
 	position->has_keys = !command->ends_line;
 	return (size_t)(key_end + 1 - bytes);

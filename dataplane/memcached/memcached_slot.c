@@ -38,6 +38,7 @@ struct memcached_slot *memcached_slot_add(struct memcached_session *session,
 	slot->value_size = command->value_size;
 	slot->transfer = NULL;
 	slot->ends_line = command->ends_line;
+	slot->has_other_keys = command->has_other_keys;
 	slot->breaks_reply = command->breaks_reply;
 	memcached_form_fill(&slot->form, command);
 	if (command->is_meta) {
@@ -262,6 +263,17 @@ static void read_found(const struct memcached_slot *slot, struct memcached_answe
 							  : memcached_slot_ttl_s(slot, found.ttl_s);
 }
 
+/* Replaces "not done" by "may be done" for a read that sets an expiry time. The caller knows that
+ * the command may have set one already.
+ */
+static void admit_touch(const struct memcached_slot *slot, struct memcached_answer *answer)
+{
+	if (is_read(slot) && slot->form.has_expiry &&
+	    (answer->result == MEMCACHED_NOT_YET || answer->result == MEMCACHED_BUSY ||
+	     answer->result == MEMCACHED_TOO_FEW_COPIES))
+		answer->result = MEMCACHED_UNKNOWN;
+}
+
 static void read_answer(const struct memcached_session *session, const struct memcached_slot *slot,
 			struct memcached_answer *answer)
 {
@@ -280,6 +292,8 @@ static void read_answer(const struct memcached_session *session, const struct me
 	answer->number = 0;
 	answer->is_value_apart = false;
 	if (unlikely(slot->front.is_large)) {
+		/* A large value is touched before it is fetched. */
+		admit_touch(slot, answer);
 		memcached_transfer_answer(slot->transfer, answer);
 		return;
 	}
@@ -415,6 +429,9 @@ static void send_key(struct memcached_session *session, const struct memcached_s
 	const char *error;
 
 	read_answer(session, slot, &answer);
+	/* One key's error is the reply for all keys of a gat, although the others are touched. */
+	if (unlikely(slot->form.has_expiry) && slot->has_other_keys)
+		admit_touch(slot, &answer);
 	error = memcached_reply_error(answer.result);
 	count_result(session->front.counters, slot, answer.result);
 	if (unlikely(error && !session->is_broken)) {

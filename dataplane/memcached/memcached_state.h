@@ -109,6 +109,7 @@ struct memcached_slot {
 	/* The read sets an expiry in the past, so the item is removed afterwards. */
 	bool removes_after;
 	bool ends_line;
+	bool has_other_keys;
 	bool breaks_reply;
 	/* The reply reports the time to live that the command sets, and not the item's previous
 	 * one.

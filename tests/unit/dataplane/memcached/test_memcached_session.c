@@ -280,6 +280,26 @@ static void a_lost_partition_costs_no_wait(void)
 	end(story);
 }
 
+static void a_gat_of_some_keys_is_not_called_refused(void)
+{
+	struct story *story = begin(1, 1);
+	char lost[16], key[16], input[128];
+
+	key_in(3, lost);
+	key_in(4, key);
+	sprintf(input, "set %s 0 0 1\r\nx\r\n", key);
+	talk(story, input, "STORED\r\n");
+	unit_cluster_agree(&story->cluster, 3, WIRE_MAP_NO_OWNER, 2);
+	story->cluster.nodes[0].route->is_lost[3] = true;
+	sprintf(input, "gat 100 %s %s\r\nmg %s t\r\n", key, lost, key);
+	talk(story, input, "SERVER_ERROR may be done or not\r\nHD t100\r\n");
+	sprintf(input, "gats 200 %s %s\r\nmg %s t\r\n", lost, key, key);
+	talk(story, input, "SERVER_ERROR may be done or not\r\nHD t200\r\n");
+	sprintf(input, "gat 300 %s\r\n", lost);
+	talk(story, input, "SERVER_ERROR not done, try again\r\n");
+	end(story);
+}
+
 /* "not done" is said only if nothing was. */
 static void a_flush_of_some_partitions_is_not_called_refused(void)
 {
@@ -493,6 +513,7 @@ int main(void)
 		UNIT_TEST(two_nodes_may_refuse_for_a_while),
 		UNIT_TEST(what_cannot_be_done_is_said),
 		UNIT_TEST(a_lost_partition_costs_no_wait),
+		UNIT_TEST(a_gat_of_some_keys_is_not_called_refused),
 		UNIT_TEST(a_flush_of_some_partitions_is_not_called_refused),
 		UNIT_TEST(losses_are_made_up_for),
 		UNIT_TEST(too_large_values_leave_nothing),

@@ -552,6 +552,23 @@ static void want_of_memory_is_said(void)
 	end(story);
 }
 
+static void a_touched_value_that_finds_no_memory_is_not_called_refused(void)
+{
+	struct story *story = begin(1, 1);
+	struct talk *talk;
+
+	store(story, "a", 5000, 1);
+	story->host.large_size_max = 10000;
+	story->host.large_size = 1u << 30;
+	talk = begin_talk(&talk_now);
+	add(&talk->input, "gat 1000 a\r\nmg a v T1000\r\nmn\r\n");
+	add(&talk->expected, "SERVER_ERROR may be done or not\r\n"
+			     "SERVER_ERROR may be done or not\r\nMN\r\n");
+	end_talk(story, talk);
+	story->host.large_size = 0;
+	end(story);
+}
+
 /* The client is gone in the midst of one value that it reads, and one that it sends. */
 static void who_leaves_leaves_nothing(void)
 {
@@ -591,6 +608,7 @@ int main(void)
 		UNIT_TEST(an_append_that_is_refused_changes_nothing),
 		UNIT_TEST(what_is_wrong_is_said),
 		UNIT_TEST(want_of_memory_is_said),
+		UNIT_TEST(a_touched_value_that_finds_no_memory_is_not_called_refused),
 		UNIT_TEST(who_leaves_leaves_nothing),
 		{ NULL, NULL },
 	};
