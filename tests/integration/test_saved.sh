@@ -50,6 +50,26 @@ test_the_tools_read_the_file_of_a_restarted_node() {
 	expect_match "status" "$(ctl a snapshot status)" 'c +idle +[^ ]+ +2[12] .*former partitions at c: 2[12],'
 }
 
+# A stopped node has handed its partitions over, so its file has only former ones.
+test_former_partitions_of_another_cluster_are_set_aside() {
+	local node
+	form_and_save
+	node_stop c
+	mv "$WORK/c/snapshot" "$WORK/earlier"
+	"$GODWITCTL" snapshot export "$WORK/earlier" 2>"$WORK/output" >"$WORK/expected"
+	expect_match "the export" "$(cat "$WORK/output")" 'includes 2[12] former partitions'
+	for node in a b; do node_kill $node; done
+	rm "$WORK"/{a,b,c}/snapshot*
+	production_start a b c
+	await_check 60 a b c
+	node_stop c
+	cp "$WORK/earlier" "$WORK/c/snapshot"
+	production_start c
+	wait_until 60 logged c 'kept a file'
+	"$GODWITCTL" snapshot export "$WORK"/c/snapshot.2* 2>"$WORK/output" | cmp - "$WORK/expected" || fail "the dated file lacks items"
+	expect_equal "served items" "$(item a export kept: 2>"$WORK/output" | wc -l)" 0
+}
+
 # The pauses are the subject: each node is told to stop while the one before still sends its clients away.
 test_stops_in_turn_leave_no_dated_file() {
 	local node

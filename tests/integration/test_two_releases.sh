@@ -157,6 +157,27 @@ test_a_cluster_of_init_downgrades_under_load() {
 	GODWITD=$OLD_GODWITD expect_switched_without_loss
 }
 
+# A cache takes the further steps of that page, because the last release does not know its option for the file of votes.
+test_a_cache_of_init_downgrades_under_load() {
+	local node
+	PRODUCTION_MODE=cache production_form
+	store_sizes a
+	use_release "$LAST_RELEASE"
+	sed -i /votes_file/d "$WORK/secrets/godwitd.yaml"
+	checked_load_start 3000
+	for node in c b a; do
+		node_stop $node
+		sed -i /votes_file/d "$WORK/$node/godwitd.yaml"
+		rm "$WORK/$node"/votes-*
+		GODWITD=$OLD_GODWITD production_start $node
+		wait_until 40 has_share $node
+		wait_until 40 are_well a b c
+	done
+	checked_load_end
+	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
+	GODWITD=$OLD_GODWITD expect_switched_without_loss
+}
+
 test_unusual_http_requests_are_answered_as_by_the_last_release() {
 	local before
 	use_release "$LAST_RELEASE"

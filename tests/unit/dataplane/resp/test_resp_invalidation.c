@@ -265,6 +265,19 @@ static void an_error_that_finds_no_room_still_stops_its_command(void)
 	end(story);
 }
 
+/* The command finds no room for its long words, and then stops at the first of them. */
+static void a_delete_without_room_says_if_it_has_stopped_halfway(void)
+{
+	struct story *story = begin_as(false);
+
+	story->host.large_size_max = 0;
+	check(story, "*6\r\n$3\r\nDEL\r\n$1\r\nk\r\n", "");
+	for (int i = 0; i < 3; i++)
+		check(story, text("$1000000\r\n%01000000d\r\n", 1), "");
+	check(story, "$1\r\nz\r\nMGET k z\n", "-ERR may be done or not~ *2 $-1 $3 old ");
+	end(story);
+}
+
 static void a_store_runs_the_commands_beside_a_refused_script(void)
 {
 	struct story *story = begin_as(false);
@@ -361,6 +374,7 @@ int main(void)
 		UNIT_TEST(a_refusal_removes_only_what_its_user_may_write),
 		UNIT_TEST(a_delete_needs_no_room),
 		UNIT_TEST(a_write_of_too_many_keys_removes_them),
+		UNIT_TEST(a_delete_without_room_says_if_it_has_stopped_halfway),
 		UNIT_TEST(a_store_runs_the_commands_beside_a_refused_script),
 		UNIT_TEST(a_cache_runs_the_commands_beside_a_refused_script),
 		UNIT_TEST(a_script_that_has_reached_no_write_removes_nothing),
