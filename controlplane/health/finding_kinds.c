@@ -189,9 +189,8 @@ static const struct finding_kind {
 	  "A changed file with secrets cannot be used, so its former content stays in force.",
 	  "Repair the file before the node's next start." },
 	{ "seed_no_member", "notice",
-	  "A member without a file of votes has a host in `cluster.join` that is no member. After "
-	  "a "
-	  "restart of all nodes, the cluster would wait for that host.",
+	  "A member without a file of votes has a host in `cluster.join` that is no member. "
+	  "After a restart of all nodes, the cluster would wait for that host.",
 	  "Set `cluster.votes_file`, or correct the list. Then restart the nodes in turn." },
 	{ "sessions_full", "problem",
 	  "A member refuses new clients, because all its sessions are in use.",
@@ -238,11 +237,15 @@ static const struct finding_kind {
 	  "--is-off` gives it and its data up." },
 	{ "voters_changing", "problem", "The cluster is admitting a node, or choosing its voters.",
 	  "Wait a few seconds before you stop a node." },
+	{ "votes_file_missing", "advice",
+	  "A member without a snapshot could not create or lock its `cluster.votes_file`, and "
+	  "keeps its votes in memory.",
+	  "Give it a writable path of its own, and start it again." },
 	{ "votes_unsaved", "problem",
 	  "A member could not write its votes to the disk. While the disks of most voters hang, "
 	  "moves and failovers wait.",
-	  "Repair the disk of its `cluster.votes_file` or `storage.snapshot`, and start it "
-	  "again." },
+	  "Repair the disk of its `cluster.votes_file` or `storage.snapshot`. If the finding "
+	  "stays for a minute, start it again." },
 	{ "worker_stalled", "problem", "A worker answers no requests.",
 	  "Move other programs off its CPU, or restart the node." },
 };
