@@ -41,6 +41,9 @@ enum { AT_MAGIC = 8, AT_NUMBER = 16, AT_CLUSTER = 24, AT_INODE = 32, AT_SIZE = 4
 /* A file of another size has this ending until it is complete. */
 #define RESIZED_ENDING ".new"
 
+/* After a failed save, the pauses between the tries to create a new file double up to this. */
+#define PAUSE_S_MAX 32
+
 /* A gossip state takes at most so much of a slot, with the head of its field. */
 #define MEMBERS_SIZE_MAX (GOSSIP_STATE_SIZE_MAX + 8u)
 
@@ -54,7 +57,7 @@ struct state_file {
 	size_t slot_size;
 	uint8_t *loaded; /* the state that the file had when it was opened */
 
-	/* The save under way. Only its thread touches these while 'is_running'. */
+	/* The save under way. Only the thread touches these, and the file, while 'is_running'. */
 	uint64_t number;
 	uint64_t cluster_id;
 	uint8_t *bytes;
@@ -66,6 +69,10 @@ struct state_file {
 	pthread_t thread;
 	int done_fd; /* an eventfd */
 	struct event *done;
+
+	/* While 'error' is set, this timer begins the next try to create a new file. */
+	struct event *retry;
+	time_t pause_s;
 };
 
 static uint64_t checksum_of(const uint8_t *head, const uint8_t *bytes, size_t size)
@@ -99,7 +106,7 @@ static bool remove_file(const char *path)
 	return unlink(path) == 0 && snapshot_file_sync_folder(path) == 0;
 }
 
-static void *run(void *context)
+static void *run_save(void *context)
 {
 	struct state_file *file = context;
 
@@ -110,9 +117,17 @@ static void *run(void *context)
 	return NULL;
 }
 
+static void start_job(struct state_file *file, void *(*job)(void *))
+{
+	file->is_running = thread_start(&file->thread, job, file) == 0;
+	if (!file->is_running)
+		job(file);
+}
+
 static void on_done(evutil_socket_t fd, short events, void *context)
 {
 	struct state_file *file = context;
+	const bool was_save = file->bytes != NULL;
 	eventfd_t count;
 
 	(void)events;
@@ -123,7 +138,17 @@ static void on_done(evutil_socket_t fd, short events, void *context)
 	file->is_running = false;
 	free(file->bytes);
 	file->bytes = NULL;
-	file->options.saved(file->options.context, file->error, file->is_removed);
+	if (file->error != 0) {
+		file->pause_s = MIN(MAX(2 * file->pause_s, 1), PAUSE_S_MAX);
+		evtimer_add(file->retry, &(struct timeval){ .tv_sec = file->pause_s });
+	} else if (was_save) {
+		file->pause_s = 0;
+	}
+	if (was_save)
+		file->options.saved(file->options.context, file->error,
+				    file->error != 0 && file->is_removed);
+	else if (file->error == 0)
+		file->options.renewed(file->options.context);
 }
 
 void state_file_save(struct state_file *file, uint64_t cluster_id, uint8_t *bytes, size_t size)
@@ -133,9 +158,7 @@ void state_file_save(struct state_file *file, uint64_t cluster_id, uint8_t *byte
 	file->cluster_id = cluster_id;
 	file->bytes = bytes;
 	file->size = size;
-	file->is_running = thread_start(&file->thread, run, file) == 0;
-	if (!file->is_running)
-		run(file);
+	start_job(file, run_save);
 }
 
 /* ---- opening ---- */
@@ -155,15 +178,15 @@ static bool has_magic(const uint8_t *slot)
 	return memcmp(slot + AT_MAGIC, MAGIC, AT_NUMBER - AT_MAGIC) == 0;
 }
 
-static bool is_blank(const struct state_file *file, const uint8_t *slot)
+static bool is_blank(const uint8_t *bytes, size_t size)
 {
-	return slot[0] == 0 && memcmp(slot, slot + 1, file->slot_size - 1) == 0;
+	return bytes[0] == 0 && memcmp(bytes, bytes + 1, size - 1) == 0;
 }
 
 /* Says why the slot cannot be used. Returns NULL if it is whole, or was never written. */
 static const char *slot_fault(const struct state_file *file, const uint8_t *slot)
 {
-	if (is_valid(file, slot) || is_blank(file, slot))
+	if (is_valid(file, slot) || is_blank(slot, file->slot_size))
 		return NULL;
 	if (!has_magic(slot))
 		return "it is damaged, or has a format that this release does not know";
@@ -313,17 +336,6 @@ static int open_slots(struct state_file *file, struct cluster_state_file *conten
 	return result == 0 ? snapshot_file_sync_folder(file->options.path) : result;
 }
 
-static int create_events(struct state_file *file)
-{
-	file->done_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (file->done_fd < 0)
-		return -errno;
-	file->done =
-		event_new(file->options.base, file->done_fd, EV_READ | EV_PERSIST, on_done, file);
-
-	return file->done && event_add(file->done, NULL) == 0 ? 0 : -ENOMEM;
-}
-
 /* The node is about to answer without its votes, so no later instance may find them. Returns
  * whether one might.
  */
@@ -336,11 +348,86 @@ static bool discard(const char *path)
 	return S_ISREG(status.st_mode) && !remove_file(path);
 }
 
-/* The first slot of a file of votes is blank until the second save. */
+/* ---- a new file after a failed save ---- */
+
+/* Creates an empty file in place of the old one. If a file has appeared at the path since the
+ * removal, it may be another node's, and stays.
+ */
+static int create_anew(struct state_file *file)
+{
+	const char *path = file->options.path;
+	off_t size;
+	int result;
+
+	file->is_removed = file->is_removed || !discard(path);
+	if (!file->is_removed || access(path, F_OK) == 0)
+		return -EEXIST;
+	if (file->fd >= 0)
+		close(file->fd);
+	size = open_locked(file, path);
+	if (size != 0)
+		return size < 0 ? (int)size : -EEXIST;
+	file->number = 0;
+	result = lay_out(file) ?: snapshot_file_sync_folder(path);
+	if (result != 0)
+		file->is_removed = !discard(path);
+	return result;
+}
+
+static void *run_retry(void *context)
+{
+	struct state_file *file = context;
+
+	file->error = create_anew(file);
+	eventfd_write(file->done_fd, 1);
+	return NULL;
+}
+
+static void on_retry(evutil_socket_t fd, short events, void *context)
+{
+	(void)fd;
+	(void)events;
+	start_job(context, run_retry);
+}
+
+/* ---- life ---- */
+
+static int create_events(struct state_file *file)
+{
+	file->done_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	if (file->done_fd < 0)
+		return -errno;
+	file->done =
+		event_new(file->options.base, file->done_fd, EV_READ | EV_PERSIST, on_done, file);
+	file->retry = evtimer_new(file->options.base, on_retry, file);
+	return file->done && file->retry && event_add(file->done, NULL) == 0 ? 0 : -ENOMEM;
+}
+
+/* Returns 0 if the file has the magic in either slot, or only zeros, as it does before its first
+ * save. Zeros at its beginning are not enough, because the images of disks begin so.
+ */
+static int check_content(int fd, size_t size)
+{
+	uint8_t *bytes;
+	int result = -EEXIST;
+
+	if (size == 0)
+		return 0;
+	if (size / 2 < HEAD_SIZE || size > FILE_SIZE_MAX)
+		return -EEXIST;
+	bytes = malloc(size);
+	if (!bytes)
+		return -ENOMEM;
+	if (pread(fd, bytes, size, 0) != (ssize_t)size)
+		result = -EIO;
+	else if (has_magic(bytes) || has_magic(bytes + size / 2) || is_blank(bytes, size))
+		result = 0;
+	free(bytes);
+	return result;
+}
+
 int state_file_check_path(const char *path)
 {
-	static const uint8_t blank[HEAD_SIZE];
-	uint8_t head[HEAD_SIZE] = { 0 };
 	struct stat status;
 	int fd, result;
 
@@ -351,9 +438,9 @@ int state_file_check_path(const char *path)
 	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 	if (fd < 0)
 		return -errno;
-	result = pread(fd, head, sizeof(head), 0) < 0 ? -errno : 0;
+	result = check_content(fd, (size_t)status.st_size);
 	close(fd);
-	return has_magic(head) || memcmp(head, blank, sizeof(head)) == 0 ? result : -EEXIST;
+	return result;
 }
 
 int state_file_open(struct state_file **file, const struct state_file_options *options,
@@ -388,7 +475,8 @@ void state_file_close(struct state_file *file)
 		pthread_join(file->thread, NULL);
 	if (file->done)
 		event_free(file->done);
-
+	if (file->retry)
+		event_free(file->retry);
 	if (file->done_fd >= 0)
 		close(file->done_fd);
 	if (file->fd >= 0)

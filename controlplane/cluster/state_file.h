@@ -14,8 +14,10 @@ struct state_file_options {
 	const char *path;
 	uint32_t partition_count;
 	struct event_base *base;
-	/* A save is over; 'error' is 0 or -errno. After a failure the file is removed if that is possible, and no save may follow. */
+	/* A save is over; 'error' is 0 or -errno. After a failure the file is removed if that is possible, and no save may follow before 'renewed'. */
 	void (*saved)(void *context, int error, bool is_removed);
+	/* The disk works again after a failed save, and an empty file has taken the old one's place. */
+	void (*renewed)(void *context);
 	void *context;
 	/* The saved states also list the members, so the slots get room for a gossip state. */
 	bool lists_members;
@@ -42,7 +44,7 @@ int state_file_check_path(const char *path);
 int state_file_open(struct state_file **file, const struct state_file_options *options,
 		    struct cluster_state_file *content);
 
-/* Waits for a save that is under way, without calling 'saved'. Accepts NULL. */
+/* Waits for the disk if it is at work, and calls no callback. Accepts NULL. */
 void state_file_close(struct state_file *file);
 
 /* As cluster_host.save_table(). */

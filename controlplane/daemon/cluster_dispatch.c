@@ -289,6 +289,13 @@ void cluster_table_saved(struct cluster *cluster, enum cluster_save outcome)
 	cluster_settle(cluster);
 }
 
+void cluster_resume_saving(struct cluster *cluster)
+{
+	table_driver_note_new_file(cluster);
+	run_table(cluster);
+	cluster_settle(cluster);
+}
+
 /* ---- creation ---- */
 
 static void destroy_upper(const struct cluster_upper *upper)

@@ -27,6 +27,9 @@ uint64_t cluster_due_ms(const struct cluster *cluster);
 /* The host calls this when the save that cluster_host.save_table() began has ended. */
 void cluster_table_saved(struct cluster *cluster, enum cluster_save outcome);
 
+/* The host calls this when it has an empty file of votes again, after a save has failed. */
+void cluster_resume_saving(struct cluster *cluster);
+
 /* Handles a datagram that the bus has authenticated. 'bytes' need to be valid only during the call. */
 void cluster_take_datagram(struct cluster *cluster, const struct node_address *from,
 			   const uint8_t *bytes, size_t size);

@@ -69,6 +69,23 @@ test_two_nodes_serve_all_after_a_power_cut_and_after_a_further_crash() {
 	await_check 60 a b c
 }
 
+# A limit on the size of its files stands for a full disk at a. Without a's votes, b would be no majority.
+test_a_node_saves_its_votes_again_when_its_disk_has_room() {
+	production_form
+	prlimit --pid "$(node_pid a)" --fsize=1000000:
+	node_stop c
+	production_start c
+	wait_until 20 check_says b 'a cannot save its votes'
+	prlimit --pid "$(node_pid a)" --fsize=unlimited:
+	await_check 60 a b c
+	logged a 'saves its votes again' || fail "the log does not tell of the repair"
+	switch_off c
+	kill_nodes a b
+	production_start a b
+	wait_until 40 serves_all a
+	expect_equal "era" "$(cluster_value a table.era)" 1
+}
+
 # Three workers would give a new cluster 128 partitions.
 test_a_retired_host_and_more_workers_do_not_hold_up_a_restart() {
 	form_with_a_retired_host

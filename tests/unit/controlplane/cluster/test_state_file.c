@@ -23,6 +23,8 @@
 #define CLUSTER_ID 77u
 /* No save has ended in time. */
 #define NO_RESULT 1
+/* A new file has been created after a failed save. */
+#define RENEWED 2
 
 struct stage {
 	char folder[32];
@@ -43,11 +45,23 @@ static void on_saved(void *context, int error, bool is_removed)
 	event_base_loopbreak(stage->base);
 }
 
+static void on_renewed(void *context)
+{
+	struct stage *stage = context;
+
+	stage->result = RENEWED;
+	event_base_loopbreak(stage->base);
+}
+
 static int open_file(struct stage *stage, struct state_file **file, uint32_t partition_count)
 {
-	const struct state_file_options options = { stage->path, partition_count,
-						    stage->base, on_saved,
-						    stage,       stage->lists_members };
+	const struct state_file_options options = { .path = stage->path,
+						    .partition_count = partition_count,
+						    .base = stage->base,
+						    .saved = on_saved,
+						    .renewed = on_renewed,
+						    .context = stage,
+						    .lists_members = stage->lists_members };
 
 	return state_file_open(file, &options, &stage->content);
 }
@@ -79,11 +93,12 @@ static void on_timeout(evutil_socket_t fd, short events, void *context)
 	on_saved(context, NO_RESULT, true);
 }
 
-static int await_result(struct stage *stage)
+static int await_result(struct stage *stage, suseconds_t within_ms)
 {
+	const struct timeval within = { within_ms / 1000, within_ms % 1000 * 1000 };
 	struct event *timeout = evtimer_new(stage->base, on_timeout, stage);
 
-	evtimer_add(timeout, &(struct timeval){ .tv_sec = 20 });
+	evtimer_add(timeout, &within);
 	event_base_dispatch(stage->base);
 	event_free(timeout);
 	return stage->result;
@@ -92,7 +107,7 @@ static int await_result(struct stage *stage)
 static int save(struct stage *stage, const char *text)
 {
 	state_file_save(stage->file, CLUSTER_ID, (uint8_t *)strdup(text), strlen(text));
-	return await_result(stage);
+	return await_result(stage, 20000);
 }
 
 /* Whether the file had that state when it was opened. */
@@ -374,24 +389,68 @@ static void a_second_opener_is_refused_and_changes_nothing(void)
 	stage_end(&stage);
 }
 
-/* The node goes on voting from memory, so its next instance must not find the votes before. */
-static void a_failed_save_removes_the_file(void)
+/* Lets a save fail, and the disk refuse all writes for so much longer. Returns the save's result. */
+static int fail_save(struct stage *stage, suseconds_t longer_ms)
 {
 	struct rlimit usual;
-	struct stage stage;
-	int result;
+	int result, later;
 
-	stage_begin(&stage);
-	CU_ASSERT_EQUAL(save(&stage, "earlier"), 0);
 	signal(SIGXFSZ, SIG_IGN);
 	CU_ASSERT_EQUAL_FATAL(getrlimit(RLIMIT_FSIZE, &usual), 0);
 	CU_ASSERT_EQUAL_FATAL(setrlimit(RLIMIT_FSIZE, &(struct rlimit){ 0, usual.rlim_max }), 0);
-	result = save(&stage, "votes");
+	result = save(stage, "votes");
+	later = await_result(stage, longer_ms);
 	CU_ASSERT_EQUAL_FATAL(setrlimit(RLIMIT_FSIZE, &usual), 0);
-	CU_ASSERT_EQUAL(result, -EFBIG);
+	CU_ASSERT_EQUAL(later, NO_RESULT);
+	return result;
+}
+
+/* The node goes on voting from memory, so its next instance must not find the votes before. */
+static void a_failed_save_removes_the_file(void)
+{
+	struct stage stage;
+
+	stage_begin(&stage);
+	CU_ASSERT_EQUAL(save(&stage, "earlier"), 0);
+	CU_ASSERT_EQUAL(fail_save(&stage, 0), -EFBIG);
 	reopen(&stage, PARTITIONS);
 	CU_ASSERT_EQUAL(stage.content.size, 0);
 	CU_ASSERT_PTR_NULL(stage.content.discard_reason);
+	stage_end(&stage);
+}
+
+/* The first try for a new file fails too. */
+static void the_file_returns_when_the_disk_works_again(void)
+{
+	struct state_file *second = NULL;
+	struct stage stage;
+
+	stage_begin(&stage);
+	CU_ASSERT_EQUAL(save(&stage, "earlier"), 0);
+	CU_ASSERT_EQUAL(fail_save(&stage, 1200), -EFBIG);
+	CU_ASSERT_EQUAL_FATAL(await_result(&stage, 20000), RENEWED);
+	CU_ASSERT_EQUAL(open_file(&stage, &second, PARTITIONS), -EWOULDBLOCK);
+	CU_ASSERT_EQUAL(save(&stage, "later"), 0);
+	reopen(&stage, PARTITIONS);
+	CU_ASSERT_TRUE(has(&stage, "later") && !stage.content.discard_reason);
+	stage_end(&stage);
+}
+
+static void a_file_that_another_node_has_created_meanwhile_stays(void)
+{
+	struct state_file *failed;
+	struct stage stage;
+
+	stage_begin(&stage);
+	CU_ASSERT_EQUAL(fail_save(&stage, 0), -EFBIG);
+	failed = stage.file;
+	CU_ASSERT_EQUAL_FATAL(open_file(&stage, &stage.file, PARTITIONS), 0);
+	CU_ASSERT_EQUAL(save(&stage, "of the other"), 0);
+	state_file_close(stage.file);
+	stage.file = failed;
+	CU_ASSERT_EQUAL(await_result(&stage, 1200), NO_RESULT);
+	reopen(&stage, PARTITIONS);
+	CU_ASSERT_TRUE(has(&stage, "of the other"));
 	stage_end(&stage);
 }
 
@@ -427,7 +486,26 @@ static void a_named_path_must_have_votes_or_nothing(void)
 	CU_ASSERT_EQUAL(state_file_check_path(stage.path), 0);
 	CU_ASSERT_EQUAL(write(fd, "key", 3), 3);
 	CU_ASSERT_EQUAL(state_file_check_path(stage.path), -EEXIST);
+	/* An image of a disk begins with zeros. */
+	CU_ASSERT_TRUE(ftruncate(fd, 0) == 0 && ftruncate(fd, 1 << 20) == 0);
+	CU_ASSERT_EQUAL(state_file_check_path(stage.path), 0);
+	CU_ASSERT_EQUAL(pwrite(fd, "ext4", 4, 1024), 4);
+	CU_ASSERT_EQUAL(state_file_check_path(stage.path), -EEXIST);
 	close(fd);
+	stage_end(&stage);
+}
+
+static void a_named_file_with_a_damaged_first_slot_is_still_one_of_votes(void)
+{
+	struct stage stage;
+	int fd;
+
+	stage_begin(&stage);
+	CU_ASSERT_EQUAL(save(&stage, "votes"), 0);
+	fd = open(stage.path, O_WRONLY);
+	CU_ASSERT_EQUAL(write(fd, "a damaged sector", 16), 16);
+	close(fd);
+	CU_ASSERT_EQUAL(state_file_check_path(stage.path), 0);
 	stage_end(&stage);
 }
 
@@ -445,8 +523,11 @@ int main(void)
 		UNIT_TEST(a_file_that_was_cut_or_extended_is_discarded_with_a_reason),
 		UNIT_TEST(a_second_opener_is_refused_and_changes_nothing),
 		UNIT_TEST(a_failed_save_removes_the_file),
+		UNIT_TEST(the_file_returns_when_the_disk_works_again),
+		UNIT_TEST(a_file_that_another_node_has_created_meanwhile_stays),
 		UNIT_TEST(a_file_that_lists_members_has_room_for_the_largest_list),
 		UNIT_TEST(a_named_path_must_have_votes_or_nothing),
+		UNIT_TEST(a_named_file_with_a_damaged_first_slot_is_still_one_of_votes),
 		{ NULL, NULL },
 	};
 
