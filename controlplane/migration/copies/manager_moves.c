@@ -169,13 +169,15 @@ void moves_hear(struct replica_manager *manager, struct replica *replica, uint64
 {
 	struct giving_side *giving = &replica->giving;
 
-	if (note->kind == COPY_NOTE_WANT)
+	if (note->kind == COPY_NOTE_WANT) {
 		hear_want(manager, replica, from, note->copy);
-	else if (note->kind == COPY_NOTE_STATUS && note->copy == replica->taking.job)
+	} else if (note->kind == COPY_NOTE_STATUS && note->copy == replica->taking.job) {
 		hear_status(manager, &replica->taking, note->obstacle);
-	else if (note->kind == COPY_NOTE_CANCEL && giving->target == from &&
-		 giving->job == note->copy && is_undecided(replica))
+	} else if (note->kind == COPY_NOTE_CANCEL && giving->target == from &&
+		   giving->job == note->copy && is_undecided(replica)) {
+		sending_note_failure(manager, replica, from, reason_of_cancel(note));
 		end_giving(replica, reason_of_cancel(note));
+	}
 }
 
 void manager_refuse(struct replica_manager *manager, uint32_t partition)

@@ -123,6 +123,13 @@ struct sent_copy *sending_begin(struct replica_manager *manager, struct replica 
 	return NULL;
 }
 
+void sending_note_failure(const struct replica_manager *manager, struct replica *replica,
+			  uint64_t target, enum migration_reason reason)
+{
+	if (reason == MIGRATION_OUT_OF_MEMORY && node_is_stopping(gossip_self(manager->gossip)))
+		replica->full_target = target;
+}
+
 /* Ends the copy. The next invitation comes after a pause. False: it had ended before. */
 static bool give_up(struct replica_manager *manager, struct replica *replica,
 		    struct sent_copy *copy, enum migration_reason reason)
@@ -135,6 +142,7 @@ static bool give_up(struct replica_manager *manager, struct replica *replica,
 	owner->invite_at_ms =
 		manager->now_ms + migration_backoff_ms(RETRY_MS, owner->failures++, RETRY_MS_MAX);
 	owner->was_overrun = reason == MIGRATION_DELTAS_LOST;
+	sending_note_failure(manager, replica, copy->peer.instance.id, reason);
 	manager->counters.differed += reason == MIGRATION_MISMATCH;
 	if (copy->is_for_move && replica->giving.target != 0)
 		replica->giving.obstacle = reason;
@@ -329,6 +337,8 @@ static void begin_sync(struct replica_manager *manager, struct replica *replica,
 	if (!full_sync_send(manager->options.syncs, name, copy->way, copy->is_cold))
 		sending_fail(manager, replica, copy, MIGRATION_AT_CAPACITY,
 			     "this node is out of memory");
+	else if (name.peer == replica->full_target)
+		full_sync_find(manager->options.syncs, replica->partition)->is_retry = true;
 }
 
 /* The worker has sent the check, or has begun another export for the writes that it left out. */

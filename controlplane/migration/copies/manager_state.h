@@ -129,6 +129,8 @@ struct replica {
 	uint64_t spare_bytes;
 	/* Room was last made for the copy with this number, after it had run out of memory. */
 	uint64_t starved_copy;
+	/* Since this node was told to stop, this member was the last to lack room for a copy. */
+	uint64_t full_target;
 	struct sync_progress progress;
 	struct giving_side giving;
 	struct taking_side taking;
@@ -362,6 +364,9 @@ struct sent_copy *sending_begin(struct replica_manager *manager, struct replica 
 struct sent_copy *sending_find(struct replica *replica, uint64_t id);
 void sending_fail(struct replica_manager *manager, struct replica *replica, struct sent_copy *copy,
 		  enum migration_reason reason, const char *text);
+/* Updates 'full_target' after a copy or a move to the member 'target' has failed. */
+void sending_note_failure(const struct replica_manager *manager, struct replica *replica,
+			  uint64_t target, enum migration_reason reason);
 /* The one that no entry names yet; NULL: there is none. */
 const struct sent_copy *sending_find_new(const struct replica *replica);
 struct copy_status sending_status(const struct replica_manager *manager,

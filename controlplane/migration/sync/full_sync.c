@@ -160,7 +160,9 @@ static void count_report(struct full_sync *sync, const struct pipe_report *repor
 	if (sync->is_source) {
 		counters->items_sent += report->items - seen->items;
 		/* The ticket is no batch, and passes a path that loses them. */
-		counters->batches_acked += MAX(report->frames_done, 1) - MAX(seen->frames_done, 1);
+		if (!sync->is_retry)
+			counters->batches_acked +=
+				MAX(report->frames_done, 1) - MAX(seen->frames_done, 1);
 	} else {
 		counters->records_received += report->items - seen->items;
 		counters->items_kept += report->items_kept - seen->items_kept;

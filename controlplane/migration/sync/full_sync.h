@@ -47,6 +47,10 @@ struct full_sync {
 	enum sync_way way;
 	/* A source without a stream sends the flushes that are not over, too. */
 	bool adds_flush;
+	/* The target has lacked room for this partition before. Such a full sync usually fails again,
+	 * so its batches are left out of 'batches_acked', and do not hold up this node's stop.
+	 */
+	bool is_retry;
 	/* The kept copy of a target that catches up has no newer item. */
 	uint64_t kept_version;
 	enum full_sync_state state;
