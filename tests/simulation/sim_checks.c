@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <inttypes.h>
 
+#include "controlplane/migration/copies/manager_state.h"
+
 #define VERIFY_US_MAX (UINT64_C(20) * 1000000)
 /* From then on any session may be replaced: SESSION_IDLE_MIN_MS and SESSION_TOUCH_MS of the slowest clock. */
 #define SESSIONS_IDLE_US (UINT64_C(45) * 1000000)
@@ -189,6 +191,21 @@ static const struct partition_map *any_map(const struct sim *sim)
 	return gossip_map(sim->servers[any_node(sim)].node->gossip);
 }
 
+/* Whether the node has an old copy of a partition that lacks a backup. It must keep that as a last
+ * resort. That state can last only among nodes that evict, which may be too small for any copy.
+ */
+static bool keeps_last_resort(const struct sim *sim, const struct sim_node *node,
+			      uint32_t partition)
+{
+	const struct replica_manager *manager = migrator_manager(node->migrator);
+	const struct node *backups[BACKUP_COUNT_MAX];
+
+	return sim->history.is_evicting && manager->replica &&
+	       manager->replica[partition].spare.kind == SPARE_OLD &&
+	       cluster_find_backups(node->cluster, partition, backups) <
+		       cluster_backups_wanted(node->cluster);
+}
+
 /* Each partition is served by the one that all maps name, and nobody else has anything of it (invariant 5). */
 static bool is_partition_settled(struct sim *sim, uint32_t partition)
 {
@@ -207,7 +224,7 @@ static bool is_partition_settled(struct sim *sim, uint32_t partition)
 		if (sim_node_serves(node, partition) != is_owner ||
 		    sim_node_is_fenced(node, partition) || stats.tombstones > 0 ||
 		    (!is_owner && !sim_is_backup(node, partition) &&
-		     stats.items + stats.parts > 0) ||
+		     stats.items + stats.parts > 0 && !keeps_last_resort(sim, node, partition)) ||
 		    stats.parts != stats.manifests) /* a large value of a client has one part */
 			return false;
 	}

@@ -883,8 +883,7 @@ static void take_map(struct sim_client *client, const struct wire_header *header
 {
 	struct wire_map_reply map;
 
-	if (header->token != session_of(client)->token || client->map_asked_us == 0 ||
-	    client->deaf_until_us > client->now_us)
+	if (client->map_asked_us == 0 || client->deaf_until_us > client->now_us)
 		return;
 	if (!wire_map_reply_read(body, size, &map) || map.first_partition != 0 ||
 	    map.owner_count != client->options.partition_count) {
@@ -924,6 +923,16 @@ static void take_reply(struct sim_client *client, const struct wire_header *head
 		take_answer(client, &op);
 }
 
+/* Whether the frame belongs to one of the client's sessions, which need not be the one that it uses now. */
+static bool is_of_session(const struct sim_client *client, const struct packet_view *view)
+{
+	const uint32_t place = view->source_ipv4 - UNIT_NODE_IPV4;
+	const uint32_t worker = (uint32_t)view->source_port - UNIT_NODE_PORT;
+
+	return place < SIM_PLACE_MAX && worker < SIM_WORKER_MAX &&
+	       view->wire.token == client->sessions[place][worker].token;
+}
+
 void sim_client_receive(struct sim_client *client, uint64_t now_us, const uint8_t *frame,
 			size_t size, bool is_damaged)
 {
@@ -948,6 +957,10 @@ void sim_client_receive(struct sim_client *client, uint64_t now_us, const uint8_
 		sim_history_violate(history_of(client), SIM_INVARIANT_REFUSAL,
 				    "client %u: a session that is over is served",
 				    client->options.number);
+	/* The answer that made the client ask for the map may also have sent it to another node. */
+	if (view.wire.kind == WIRE_MAP_REPLY && is_of_session(client, &view))
+		take_map(client, &view.wire, view.payload + WIRE_HEADER_SIZE,
+			 view.payload_size - WIRE_HEADER_SIZE);
 	if (view.source_ipv4 != UNIT_NODE_IPV4 + client->node ||
 	    view.source_port != UNIT_NODE_PORT + worker_of(client))
 		return;
@@ -956,9 +969,6 @@ void sim_client_receive(struct sim_client *client, uint64_t now_us, const uint8_
 			   view.payload_size - WIRE_HEADER_SIZE);
 	else if (view.wire.kind == WIRE_REPLY)
 		take_reply(client, &view.wire, view.payload, view.payload_size);
-	else if (view.wire.kind == WIRE_MAP_REPLY)
-		take_map(client, &view.wire, view.payload + WIRE_HEADER_SIZE,
-			 view.payload_size - WIRE_HEADER_SIZE);
 }
 
 bool sim_client_is_settled(const struct sim_client *client, uint64_t token, uint32_t sequence)

@@ -232,6 +232,64 @@ SCENE(a_cache_starts_with_the_part_of_its_file_that_fits, WITH_DISKS, .node_coun
 	CU_ASSERT(sim_node_serves(sim->servers[0].node, 0));
 }
 
+static bool has_node_1_an_old_copy(struct sim *sim)
+{
+	const struct replica *replica = migrator_manager(sim->servers[1].node->migrator)->replica;
+
+	return replica && replica->spare.kind == SPARE_OLD && replica_is(replica, MANAGER_IDLE);
+}
+
+/* The backup returns with fewer slabs than its owner's items come to have sizes. */
+SCENE(a_cluster_settles_with_the_old_copy_of_a_backup_that_is_too_small, .copies = 2,
+      .node_count = 3, .partition_count = 1, .layout = &(struct sim_layout){ .witnesses = 4u })
+{
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	let_clients_rest(sim);
+	for (uint32_t key = 0; key < sim->history.key_count; key++) {
+		if (sim->history.keys[key].is_counter)
+			continue;
+		CU_ASSERT(sim_client_try(&sim->clients[0], sim->now_us, SIM_REMOVE, key, 0));
+		sim_plan_client(sim, 0);
+		sim_run_for(sim, 20 * MS, NULL);
+	}
+	sim->history.is_evicting = true;
+	sim_crash_node(sim, 1);
+	sim_restart_node(sim, 1);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(sim_count_copies(sim, 0), 2);
+	sim_set_pauses(sim, 100 * MS);
+	set_idle(sim, false);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, has_node_1_an_old_copy));
+	CU_ASSERT(sim_is_settled(sim));
+}
+
+/* One answer tells the client of a newer map and sends it to another node. Its next read may be
+ * forwarded and tell it nothing, so it has to take that map.
+ */
+SCENE(a_client_that_is_redirected_takes_the_map, .copies = 2, .node_count = 3, .partition_count = 4,
+      .is_auto = true, .faults = SIM_FAULT_REBIRTH, .is_every_fault = true)
+{
+	struct sim_client *client = &sim->clients[0];
+	uint64_t redirected;
+
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	let_clients_rest(sim);
+	client->options.shares_reads = true;
+	redirected = client->counts.redirected;
+	for (uint32_t key = 0; key < sim->history.key_count; key++) {
+		for (uint32_t p = 0; p < sim->partition_count; p++)
+			client->owners[p] =
+				(uint32_t)((sim->owners[p] >> 32) + 1) % sim->node_count;
+		client->map_version = 0;
+		sim_client_verify(client, sim->now_us, key);
+		sim_plan_client(sim, 0);
+		sim_run_for(sim, 100 * MS, NULL);
+		for (uint32_t p = 0; p < sim->partition_count; p++)
+			CU_ASSERT_EQUAL(client->owners[p], sim->owners[p] >> 32);
+	}
+	CU_ASSERT(client->counts.redirected > redirected);
+}
+
 /* Seeds seal only with --seal. These have one to three copies. */
 static void sealed_nodes_keep_the_invariants(void)
 {
@@ -381,6 +439,8 @@ int main(void)
 		UNIT_TEST(an_owner_saves_for_a_leaving_backup_with_a_newer_file),
 		UNIT_TEST(a_backup_that_a_new_era_forgets_is_reported_as_lost),
 		UNIT_TEST(a_cache_starts_with_the_part_of_its_file_that_fits),
+		UNIT_TEST(a_cluster_settles_with_the_old_copy_of_a_backup_that_is_too_small),
+		UNIT_TEST(a_client_that_is_redirected_takes_the_map),
 		UNIT_TEST(sealed_nodes_keep_the_invariants),
 		UNIT_TEST(an_unnamed_copy_of_an_expired_owner_holds_up_no_leave),
 		UNIT_TEST(the_last_copy_of_an_unknown_instance_is_not_removed),
