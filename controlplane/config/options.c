@@ -293,7 +293,7 @@ static const struct option table[] = {
 	{ .key = "cluster.away_ms", FIELD(OPTION_TIME, cluster_away_ms),
 	  BOUNDS(0, 86400000), .value_default = "auto",
 	  .words = { { "auto", OPTION_AWAY_AUTO } },
-	  .help = "Milliseconds for which a stopped node is awaited before its copies are replaced. Its partitions have one copy less meanwhile. `auto`: 5 minutes in a cache or with three copies, otherwise 0. The lowest value among the members that keep data counts." },
+	  .help = "Milliseconds for which a stopped node is awaited before its copies are replaced. Its partitions have one copy less meanwhile. `auto`: 5 minutes in a cache, with three copies, or if the others have no room for its copies; otherwise 0. The lowest value among the members that keep data counts." },
 
 	{ .key = "migration.jobs", FIELD(OPTION_NUMBER, migration_jobs),
 	  BOUNDS(1, OPTION_MIGRATION_JOBS_MAX), .value_default = "4",

@@ -74,8 +74,7 @@ static bool check_waiting_member(struct findings *f)
 		return false;
 	cluster_check_notice(f, "copies_no_room",
 			     "%s is %s, but the other nodes have no room to replace its "
-			     "copies: if this message stays, add a node or delete items. A stop "
-			     "waits for room until cluster.handover_ms is over",
+			     "copies: if this message stays, add a node or delete items",
 			     node->name, node_is_stopping(node) ? "stopping" : "leaving");
 	return true;
 }

@@ -344,8 +344,7 @@ static void report(struct cluster *cluster)
 			    seconds_left, obstacle);
 	else if (owned_count(cluster) == 0 && cluster_intent(cluster)->is_keeping)
 		log_info(cluster_log(cluster), "cluster",
-			 "keeps its replicas until other members have room for them, and have made "
-			 "new ones",
+			 "keeps its replicas until other members have made new ones",
 			 "seconds_left=%u", seconds_left);
 	else
 		log_info(cluster_log(cluster), "cluster",
@@ -389,9 +388,13 @@ static void go_on_stopping(struct cluster *cluster)
 
 	leaving->is_vain = stop_progress_is_vain(&leaving->progress, cluster);
 	if (leaving->is_vain && !was_vain)
-		warn_of_stop(cluster,
-			     "the hand-over makes no progress, so this node leaves its partitions "
-			     "to their replicas");
+		warn_of_stop(
+			cluster,
+			leaving->progress.has_last_copies
+				? "the other members have no room for more, so this node keeps "
+				  "the rest in its snapshot"
+				: "the hand-over makes no progress, so this node leaves its "
+				  "partitions to their replicas");
 	obstacle = find_reason_to_end(cluster);
 	if (cluster_now(cluster) >= leaving->stop_at_ms && leaving->vote_until_ms == 0 &&
 	    cluster_is_in(cluster, CLUSTER_LEAVING))
@@ -432,6 +435,8 @@ void cluster_stop(struct cluster *cluster, uint32_t within_ms, bool has_items)
 		return;
 	}
 	cluster_change_intent(cluster)->is_stopping = true;
+	cluster_change_intent(cluster)->lacks_room =
+		placement_find_lack_without(cluster, cluster_self_id(cluster)).node != NULL;
 	leaving->has_items = has_items;
 	leaving->saw_majority = cluster_sees_majority(cluster);
 	leaving->told_ms = cluster_now(cluster);
@@ -452,11 +457,14 @@ void cluster_note_batches(struct cluster *cluster, uint64_t count)
 
 bool cluster_has_left_items_to_others(const struct cluster *cluster)
 {
+	const struct cluster_leaving *leaving = &join_of(cluster)->leaving;
+
 	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
 		if (recovery_has_last_old_copy(cluster, p))
 			return false;
 	}
-	return cluster_is_in(cluster, CLUSTER_LEFT) || join_of(cluster)->leaving.is_vain;
+	return cluster_is_in(cluster, CLUSTER_LEFT) ||
+	       (leaving->is_vain && !leaving->progress.has_last_copies);
 }
 
 bool cluster_is_handing_over(const struct cluster *cluster)

@@ -3,7 +3,6 @@
 #include "controlplane/join/stop_progress.h"
 
 #include "controlplane/cluster/cluster.h"
-#include "controlplane/placement/contract.h"
 #include "storage/base/prng.h"
 
 /* The full syncs of other owners count as progress for so long after the last sign of it. */
@@ -56,6 +55,38 @@ static void note_peak(struct stop_progress *progress, const struct cluster *clus
 		progress->peak_bytes = bytes;
 }
 
+/* Whether this node's end loses nothing that it saves. A replica that may lag would take over without the last writes. */
+static bool is_snapshot_enough(const struct cluster *cluster)
+{
+	const struct cluster_config *config = cluster_config_of(cluster);
+
+	return config->has_snapshots && !config->acknowledges_locally &&
+	       !(cluster_self(cluster)->health.troubles & NODE_TROUBLE_SNAPSHOT);
+}
+
+/* Whether the copies that are left can only go into this node's snapshot: the others have no room,
+ * and no absent member may bring more. Without a snapshot they would be lost, so the node then
+ * gives the operator its whole time to make room.
+ */
+static bool must_save_the_rest(const struct cluster *cluster)
+{
+	bool lacks_room = cluster_intent(cluster)->lacks_room;
+
+	if (!is_snapshot_enough(cluster))
+		return false;
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (!member || !member_may_serve_again(member))
+			continue;
+		if (!member_is_serving(member))
+			return false;
+		/* A member may have filled up since this node was told to stop. */
+		lacks_room |= (member->node.health.troubles & NODE_TROUBLE_MOVES_NO_MEMORY) != 0;
+	}
+	return lacks_room;
+}
+
 bool stop_progress_is_vain(struct stop_progress *progress, const struct cluster *cluster)
 {
 	bool is_of_use = !cluster_has_lease(cluster) || !cluster_sees_majority(cluster);
@@ -63,15 +94,17 @@ bool stop_progress_is_vain(struct stop_progress *progress, const struct cluster 
 	uint32_t left = 0;
 	uint64_t stamp;
 
+	progress->has_last_copies = false;
 	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
 		const struct partition_entry *entry = cluster_own_entry(cluster, p);
 		const bool is_here = entry->epoch != 0 || cluster_is_mine(cluster, p);
 
 		left += (uint32_t)is_here + cluster_is_mine(cluster, p);
-		is_of_use |= is_here && !has_other_holder(cluster, entry);
+		progress->has_last_copies |= is_here && !has_other_holder(cluster, entry);
 		/* The replacements of this node's copies may queue behind any other partition. */
 		is_any_sent |= is_sent_by_other(cluster, p);
 	}
+	is_of_use |= progress->has_last_copies && !must_save_the_rest(cluster);
 	/* A node without copies waits for the others' saves, of which a bad path may never tell. */
 	is_of_use |= left == 0 && !cluster_has_bad_path(cluster);
 	if (is_any_sent)
@@ -82,11 +115,5 @@ bool stop_progress_is_vain(struct stop_progress *progress, const struct cluster 
 	else if (is_any_sent && cluster_now(cluster) < progress->advanced_ms + UNSEEN_MS)
 		progress->since_ms = cluster_now(cluster);
 	progress->stamp = stamp;
-	if (cluster_now(cluster) < progress->since_ms + STOP_STALL_MS)
-		return false;
-	if (!placement_find_lack_without(cluster, cluster_self_id(cluster)).node)
-		return true;
-	/* The log asks the operator for room, and this node keeps its copies meanwhile. */
-	progress->since_ms = cluster_now(cluster);
-	return false;
+	return cluster_now(cluster) >= progress->since_ms + STOP_STALL_MS;
 }

@@ -19,10 +19,13 @@ struct stop_progress {
 	uint64_t since_ms;
 	/* The other members together have never used more memory during their full syncs. */
 	uint64_t peak_bytes;
+	/* At the last look, no member that stays was in step with one of this node's partitions. */
+	bool has_last_copies;
 };
 
 /* Returns whether waiting helps nobody: the hand-over stands still, and a member that stays is in
- * step with each partition of this node. A stopping node calls this at each tick.
+ * step with each partition of this node. If the others have no room, this node's snapshot will do
+ * instead of such a member. A stopping node calls this at each tick.
  */
 bool stop_progress_is_vain(struct stop_progress *progress, const struct cluster *cluster);
 

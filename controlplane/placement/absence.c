@@ -19,17 +19,20 @@ static const struct member *find_holder_at(const struct cluster *cluster, uint32
 	return member && member->node.weight > 0 && member_may_serve_again(member) ? member : NULL;
 }
 
-/* By default, no partition of a store is left with a single copy. */
-static uint32_t find_allowed_ms(const struct node_settings *settings, uint32_t copies_left)
+/* By default, no partition of a store is left with a single copy, if there is room for a second. A
+ * repair without that room would fill the other members, and still leave single copies.
+ */
+static uint32_t find_allowed_ms(const struct node_settings *settings, uint32_t copies_left,
+				bool lacks_room)
 {
 	if (copies_left < MAX(settings->copies_min, 1))
 		return 0;
 	if (settings->away_ms != NODE_AWAY_AUTO)
 		return settings->away_ms;
-	return settings->is_cache || copies_left >= 2 ? AUTO_MS : 0;
+	return settings->is_cache || copies_left >= 2 || lacks_room ? AUTO_MS : 0;
 }
 
-uint32_t placement_away_ms(const struct cluster *cluster)
+static uint32_t find_away_ms(const struct cluster *cluster, bool lacks_room)
 {
 	const uint32_t copies_left = cluster_backups_wanted(cluster);
 	uint32_t ms = UINT32_MAX, count = 0;
@@ -39,10 +42,16 @@ uint32_t placement_away_ms(const struct cluster *cluster)
 
 		if (!member)
 			continue;
-		ms = MIN(ms, find_allowed_ms(&member->node.health.settings, copies_left));
+		ms = MIN(ms,
+			 find_allowed_ms(&member->node.health.settings, copies_left, lacks_room));
 		count++;
 	}
 	return count > copies_left ? ms : 0;
+}
+
+uint32_t placement_away_ms(const struct cluster *cluster)
+{
+	return find_away_ms(cluster, false);
 }
 
 static bool is_stopped(const struct member *member)
@@ -110,7 +119,8 @@ static void begin_wait(struct cluster *cluster, const struct member *member)
 {
 	struct placement_absence *absence = &placement_of(cluster)->absence;
 	const uint64_t others = stamp_others(cluster, member->node.id);
-	const uint32_t ms = placement_away_ms(cluster);
+	const uint32_t ms =
+		find_away_ms(cluster, member->node.health.traits & NODE_TRAIT_COPIES_DO_NOT_FIT);
 
 	if (ms == 0 || others == 0)
 		return;

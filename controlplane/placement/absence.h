@@ -6,8 +6,12 @@
  * the member is removed or leaves for good, when an operator asks for a rebalance, and when any
  * other member that keeps data stops, joins, restarts or is in trouble. It is never taken up again.
  *
- * Each node decides that for itself from gossip, so a wait needs no leader. Nodes may disagree. One
- * that does not wait only makes copies that the others would have saved.
+ * By default, a store with two copies waits only for a member whose copies do not fit elsewhere.
+ * That member knows their sizes best, so it finds that out when it is told to stop, and announces
+ * NODE_TRAIT_COPIES_DO_NOT_FIT together with its stop.
+ *
+ * Each node decides on a wait for itself from gossip, so it needs no leader. Nodes may disagree.
+ * One that does not wait only makes copies that the others would have saved.
  */
 #ifndef CONTROLPLANE_PLACEMENT_ABSENCE_H
 #define CONTROLPLANE_PLACEMENT_ABSENCE_H
@@ -20,7 +24,7 @@ struct cluster;
 /* A node that has started gets this long to become ready for the copies whose home it is. */
 #define PLACEMENT_ARRIVAL_MS 10000u
 
-/* Returns for how long this cluster awaits a stopped member, or 0 if it awaits none. */
+/* Returns for how long this cluster awaits a stopped member whose copies would fit elsewhere, or 0. */
 uint32_t placement_away_ms(const struct cluster *cluster);
 
 /* Begins and ends the wait. The replica manager calls this before it judges any copy. */

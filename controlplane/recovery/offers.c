@@ -492,6 +492,8 @@ void recovery_announce_health(struct cluster *cluster, const struct node_health 
 	self.health = *health;
 	if (cluster_intent(cluster)->is_stopping)
 		self.health.troubles |= NODE_TROUBLE_STOPPING;
+	if (cluster_intent(cluster)->lacks_room)
+		self.health.traits |= NODE_TRAIT_COPIES_DO_NOT_FIT;
 	self.health.troubles &= ~(uint32_t)(NODE_TROUBLE_RESTORING | NODE_TROUBLE_OFFERS |
 					    NODE_TROUBLE_VOTES_UNSAVED);
 	if (cluster_has_disk_trouble(cluster))

@@ -96,26 +96,45 @@ says() {
 	[[ $(ctl a "${@:2}" 2>&1 | tr -s ' \n' ' ') =~ $1 ]]
 }
 
-test_a_stop_that_waits_for_room_is_reported() {
-	local host MEMORIES=(16 16 16)
-	form --set cluster.copies=2
+# form_too_full_for_a_stop [ARGUMENT...]
+form_too_full_for_a_stop() {
+	local MEMORIES=(16 16 16)
+	form --set cluster.copies=2 "$@"
 	wait_until 40 holds_evenly
 	wait_until 30 load 17k
 	wait_until 20 says 'no room to replace its copies' cluster check
+}
+
+test_a_node_whose_copies_do_not_fit_is_awaited() {
+	form_too_full_for_a_stop
+	node_stop a/3
+	wait_until 10 says 'n3 .*is awaited' cluster check
+	load 19k || fail "the others have no room for new items"
+	! logged a/3 'no progress' || fail "the stop has waited"
+	socket_node 3 --set storage.memory=32M --set storage.huge_pages=off --set data.workers=1 --set cluster.copies=2 \
+		--set cluster.join=127.0.0.1:7800
+	wait_until 60 ctl a cluster check >/dev/null
+	expect_equal "items" "$(ctl a --server 127.0.0.1 count)" 19000
+}
+
+test_a_stop_that_is_not_awaited_ends_when_nothing_more_fits() {
+	local host
+	form_too_full_for_a_stop --set cluster.away_ms=0 --set cluster.handover_ms=600000
 	kill -TERM "$(node_pid a/3)"
-	wait_until 20 logged a/3 "warning cluster: the other members have no room for this node's copies.* left=0 .* is_replicating=yes"
 	for host in 127.0.0.{1,2,3}; do
 		wait_until 10 is_refused 'n3 is stopping, but the other nodes have no room' --admin "$host" cluster check --strict
 	done
-	ctl a flush >/dev/null
-	wait_until 30 logged a/3 'cluster: left the cluster'
+	wait_until 30 logged a/3 'the hand-over makes no progress'
 	node_end a/3
-	! says 'no room' cluster check || fail "the report has outlasted the stop"
+	logged a/3 "warning cluster: the other members have no room for this node's copies.* left=0 .* is_replicating=yes" ||
+		fail "the log does not say why"
+	! logged a/1 'is awaited' || fail "cluster.away_ms has no effect"
+	expect_equal "items" "$(ctl a --server 127.0.0.1 count)" 17000
 }
 
 # The others take a part of the items, refuse the rest, and give their part back when the node returns.
 test_a_restart_that_did_not_fit_leaves_no_problem() {
-	local node=(--set storage.memory=16M --set storage.huge_pages=off --set data.workers=1 --set cluster.handover_ms=4000
+	local node=(--set storage.memory=16M --set storage.huge_pages=off --set data.workers=1 --set cluster.handover_ms=600000
 		--set storage.snapshot="$WORK/snapshot" --set cluster.join=127.0.0.1:7800)
 	form
 	node_stop a/3
@@ -125,6 +144,7 @@ test_a_restart_that_did_not_fit_leaves_no_problem() {
 	wait_until 20 load 36k
 	node_stop a/3
 	logged a/1 'too little memory for a partition' || fail "n1 has refused nothing"
+	logged a/3 'keeps the rest in its snapshot' || fail "the stop has not ended for lack of room"
 	socket_node 3 "${node[@]}"
 	wait_until 30 has_share n3
 	wait_until 20 ctl a cluster check >/dev/null

@@ -22,7 +22,7 @@ uint32_t sim_away_ms(const struct sim *sim)
 	return drawn[sim->options.seed / 4 % RTE_DIM(drawn)];
 }
 
-static uint32_t find_allowed_ms(const struct sim *sim, const struct sim_node *node)
+static uint32_t find_allowed_ms(const struct sim *sim, const struct sim_node *node, bool lacks_room)
 {
 	const uint32_t copies = 1 + cluster_backups_wanted(node->cluster);
 
@@ -30,7 +30,7 @@ static uint32_t find_allowed_ms(const struct sim *sim, const struct sim_node *no
 		return 0;
 	if (sim_away_ms(sim) != NODE_AWAY_AUTO)
 		return sim_away_ms(sim);
-	return sim->options.is_cache || copies == 3 ? AUTO_MS : 0;
+	return sim->options.is_cache || copies == 3 || lacks_room ? AUTO_MS : 0;
 }
 
 static bool sees_other_trouble(const struct sim_node *node, const struct member *awaited)
@@ -53,6 +53,7 @@ void sim_check_stops(struct sim *sim, uint32_t index)
 	const struct cluster *cluster = server->node->cluster;
 	const struct member *awaited =
 		membership_find(cluster_members(cluster), placement_awaited(cluster));
+	bool lacks_room;
 
 	if (!awaited || cluster_is_in(cluster, CLUSTER_LEFT)) {
 		server->awaited_generation = 0;
@@ -63,8 +64,13 @@ void sim_check_stops(struct sim *sim, uint32_t index)
 		server->awaited_ms = cluster_now(cluster);
 		server->overdue_turns = 0;
 	}
+	/* A member that is back no longer announces why it is awaited. */
+	lacks_room = sim->options.is_filling &&
+		     (member_stays(awaited) ||
+		      awaited->node.health.traits & NODE_TRAIT_COPIES_DO_NOT_FIT);
 	server->overdue_turns +=
-		cluster_now(cluster) >= server->awaited_ms + find_allowed_ms(sim, server->node) ||
+		cluster_now(cluster) >=
+			server->awaited_ms + find_allowed_ms(sim, server->node, lacks_room) ||
 		member_is_removed(awaited) || sees_other_trouble(server->node, awaited);
 	if (server->overdue_turns > OVERDUE_TURNS_MAX)
 		sim_history_violate(&sim->history, INVARIANT, "node %u still awaits %s", index,

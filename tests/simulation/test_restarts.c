@@ -4,6 +4,7 @@
  * copies that a node keeps (invariant 26).
  */
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/join/stop_progress.h"
 #include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/placement/contract.h"
 #include "dataplane/inspect/inspect_memory.h"
@@ -12,6 +13,7 @@
 #define HANDOVER_MS 60000u
 #define AWAY_MS 15000u
 #define REPAIR_MS 3000u
+#define LARGE_SIZE 4000u
 
 /* Defines a test whose scene begins with a balanced cluster of nodes with disks. */
 #define RESTART_SCENE(name, ...)                                                                   \
@@ -209,6 +211,129 @@ RESTART_SCENE(a_store_with_two_copies_replaces_them_and_returns_home, .copies = 
 {
 	restart_in_turn(sim);
 	expect_no_wait(sim);
+}
+
+/* Simulated items are tiny. Until its next measurement, the node takes its copies for larger than any member's memory. */
+static void inflate_copies(struct sim *sim, uint32_t index)
+{
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		placement_note_size(cluster_at(sim, index), p, (struct room_need){ 1u << 30, 1 });
+}
+
+/* No node but 'index' has memory for another copy. */
+static void fill_all_but(struct sim *sim, uint32_t index)
+{
+	let_clients_rest(sim);
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (i != index && node_at(sim, i))
+			sim_squeeze(sim, i, 0);
+	}
+	run_ms(sim, 3000);
+}
+
+static void relieve_all(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim_relieve(sim, i);
+}
+
+RESTART_SCENE(a_store_with_two_copies_awaits_a_node_whose_copies_do_not_fit, .copies = 2,
+	      .is_filling = true)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		inflate_copies(sim, i);
+		stop_and_be_awaited(sim, i);
+		come_home(sim);
+	}
+	expect_wait(sim);
+}
+
+RESTART_SCENE(a_store_with_a_limit_and_with_room_awaits_nobody, .copies = 2, .is_filling = true)
+{
+	restart_in_turn(sim);
+	expect_no_wait(sim);
+}
+
+static void stop_without_room(struct sim *sim)
+{
+	CU_ASSERT(sim_tell_to_stop(sim, 1, HANDOVER_MS));
+	RUN_UNTIL(sim, STOP_STALL_MS + 5000, !node_at(sim, 1));
+	CU_ASSERT_EQUAL(placement_awaited(cluster_at(sim, 0)), 0);
+	relieve_all(sim);
+}
+
+RESTART_SCENE(a_stop_that_is_not_awaited_does_not_wait_for_room, .copies = 2, .copies_min = 2,
+	      .is_filling = true)
+{
+	fill_all_but(sim, 1);
+	inflate_copies(sim, 1);
+	stop_without_room(sim);
+}
+
+/* Adds so many large items to each partition of the node, and returns those partitions as bits. A
+ * node without free slabs still has room for clients' tiny items, but not for dozens of these.
+ */
+static uint32_t add_large_items(struct sim *sim, uint32_t index, uint32_t count)
+{
+	uint32_t partitions = 0;
+
+	for (uint32_t p = 0; p < PARTITIONS; p++) {
+		if (!sim_node_serves(node_at(sim, index), p))
+			continue;
+		partitions |= 1u << p;
+		for (uint32_t i = 0; i < count; i++)
+			CU_ASSERT(unit_dataplane_put(&node_at(sim, index)->dataplane, p, i, 1,
+						     LARGE_SIZE, 0));
+	}
+	CU_ASSERT_NOT_EQUAL(partitions, 0);
+	return partitions;
+}
+
+static void stop_with_only_copies(struct sim *sim, uint32_t item_count, bool is_foreseen)
+{
+	const uint32_t partitions = add_large_items(sim, 1, item_count);
+
+	fill_all_but(sim, 1);
+	CU_ASSERT_EQUAL(
+		placement_fits(placement_find_lack_without(cluster_at(sim, 1), sim_node_id(1))),
+		!is_foreseen);
+	stop_without_room(sim);
+	for (uint32_t p = 0; p < PARTITIONS; p++) {
+		if (partitions >> p & 1)
+			CU_ASSERT_EQUAL(holders_of(sim, p).nodes[0], sim_node_id(1));
+	}
+	come_home(sim);
+	for (uint32_t p = 0; p < PARTITIONS && node_at(sim, 1); p++) {
+		for (uint32_t i = 0; partitions >> p & 1 && i < item_count; i++)
+			CU_ASSERT_PTR_NOT_NULL(
+				unit_dataplane_get(&node_at(sim, 1)->dataplane, p, i));
+	}
+}
+
+RESTART_SCENE(a_stop_saves_the_only_copies_that_do_not_fit, .copies = 1, .is_filling = true)
+{
+	stop_with_only_copies(sim, 1000, true);
+}
+
+/* The targets have enough free bytes, so they accept each attempt, and then find no slab. */
+RESTART_SCENE(copies_that_run_out_of_room_again_do_not_hold_up_a_stop, .copies = 1,
+	      .is_filling = true)
+{
+	stop_with_only_copies(sim, 48, false);
+}
+
+/* The first node brings room when it returns. */
+RESTART_SCENE(a_stop_with_last_copies_waits_for_a_stopped_member, .copies = 1, .is_filling = true)
+{
+	stop(sim, 2);
+	add_large_items(sim, 1, 1000);
+	fill_all_but(sim, 1);
+	CU_ASSERT(sim_tell_to_stop(sim, 1, HANDOVER_MS));
+	run_ms(sim, 2 * STOP_STALL_MS);
+	CU_ASSERT_PTR_NOT_NULL(node_at(sim, 1));
+	relieve_all(sim);
+	sim_restart_node(sim, 2);
+	RUN_UNTIL(sim, 30000, !node_at(sim, 1));
 }
 
 RESTART_SCENE(nobody_is_awaited_below_the_minimum, .copies = 2, .copies_min = 2, .away_ms = AWAY_MS)
@@ -922,6 +1047,12 @@ int main(void)
 		UNIT_TEST(a_cache_awaits_each_node_of_a_rolling_restart),
 		UNIT_TEST(a_store_with_three_copies_awaits_each_node),
 		UNIT_TEST(a_store_with_two_copies_replaces_them_and_returns_home),
+		UNIT_TEST(a_store_with_two_copies_awaits_a_node_whose_copies_do_not_fit),
+		UNIT_TEST(a_store_with_a_limit_and_with_room_awaits_nobody),
+		UNIT_TEST(a_stop_that_is_not_awaited_does_not_wait_for_room),
+		UNIT_TEST(a_stop_saves_the_only_copies_that_do_not_fit),
+		UNIT_TEST(copies_that_run_out_of_room_again_do_not_hold_up_a_stop),
+		UNIT_TEST(a_stop_with_last_copies_waits_for_a_stopped_member),
 		UNIT_TEST(nobody_is_awaited_below_the_minimum),
 		UNIT_TEST(nobody_is_awaited_if_one_member_says_0),
 		UNIT_TEST(a_node_that_leaves_is_not_awaited),

@@ -49,7 +49,8 @@ persistence:
 handoverSeconds: 60
 saveSeconds: 45
 # A stopped pod is awaited for so long before its copies are replaced, and its partitions have one copy less meanwhile.
-# auto: a cache or a store with three copies waits, for the two minutes until the pod is forgotten. A store with two does not.
+# auto: a cache or a store with three copies waits, for the two minutes until the pod is forgotten. A store with two
+# waits only if the other pods have no room for the copies.
 awaySeconds: auto
 
 # A Secret of your own with the keys `cluster.key` and `admin.secret`; with users or metrics also `users`, and with metrics
