@@ -568,13 +568,11 @@ static void expect_return_only_after_repair(struct sim *sim)
 	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, has_last_a_copy));
 }
 
-SCENE(a_sick_owner_begins_no_copy, .copies = 2)
+static void expect_last_to_begin_no_copy(struct sim *sim)
 {
 	const struct replica_manager *manager = migrator_manager(sim->servers[2].node->migrator);
 	uint32_t invited = 0;
 
-	sim_make_sick(sim, 2, SIM_LOSES_INBOUND);
-	CU_ASSERT(sim_run_for(sim, 15 * SECOND_US, is_last_sick));
 	CU_ASSERT(count_owned(sim, 2) > 0);
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		if (partition_set_has(sim->servers[2].node->held, p))
@@ -585,6 +583,27 @@ SCENE(a_sick_owner_begins_no_copy, .copies = 2)
 		invited += manager->sending_count;
 	}
 	CU_ASSERT_EQUAL(invited, 0);
+}
+
+SCENE(a_sick_owner_begins_no_copy, .copies = 2)
+{
+	sim_make_sick(sim, 2, SIM_LOSES_INBOUND);
+	CU_ASSERT(sim_run_for(sim, 15 * SECOND_US, is_last_sick));
+	expect_last_to_begin_no_copy(sim);
+}
+
+static bool is_last_port_down(struct sim *sim)
+{
+	return cluster_self(cluster_at(sim, 2))->health.troubles & NODE_TROUBLE_PORT_DOWN;
+}
+
+/* Such an owner does not let go by itself, so its replicas wait for the end of its lease. */
+SCENE(an_owner_without_a_link_begins_no_copy, .copies = 2)
+{
+	sim->servers[2].defects = SIM_DEFECT_DATA | SIM_DEFECT_LINK;
+	CU_ASSERT(sim_run_for(sim, 3 * SECOND_US, is_last_port_down));
+	expect_last_to_begin_no_copy(sim);
+	sim_repair(sim);
 }
 
 static bool is_last_replaced(struct sim *sim)
@@ -1172,6 +1191,7 @@ int main(void)
 		UNIT_TEST(a_sick_leader_steps_down),
 		UNIT_TEST(a_new_replica_on_a_slow_link_is_kept),
 		UNIT_TEST(a_sick_owner_begins_no_copy),
+		UNIT_TEST(an_owner_without_a_link_begins_no_copy),
 		UNIT_TEST(a_sick_owner_lets_go_at_once),
 		UNIT_TEST(a_restart_is_no_repair),
 		UNIT_TEST(another_death_is_no_repair),
