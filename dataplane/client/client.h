@@ -52,6 +52,8 @@ struct client_value {
 struct godwit {
 	struct client_world world;
 	uint64_t now_us; /* when the present call began */
+	/* The socket was last emptied at this time, so what it has now has arrived later. */
+	uint64_t drained_us;
 	uint64_t timeout_us;
 	uint64_t connect_timeout_us;
 	uint64_t retry_interval_us;
@@ -81,6 +83,9 @@ struct godwit {
 	struct client_value_sizes value_sizes; /* of what was read lately, or written before that */
 
 	struct client_transfer_list transfers; /* in the order of their turns */
+	/* These transfers have waited until they were late. The newest comes first. */
+	struct client_transfer_list late_transfers;
+	struct client_duration transfer_duration;
 	struct client_guess guess;
 	uint32_t transfers_active;
 	uint32_t parts_max;     /* under way for each value; 0 without client_transfer_follow_progress() */

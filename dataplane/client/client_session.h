@@ -12,6 +12,7 @@
 #include "dataplane/client/client_address.h"
 #include "dataplane/client/client_key.h"
 #include "dataplane/client/client_operation.h"
+#include "dataplane/client/client_overload.h"
 #include "dataplane/client/client_pace.h"
 #include "dataplane/client/client_path.h"
 #include "dataplane/client/client_series.h"
@@ -97,6 +98,7 @@ struct client_session {
 	uint16_t worker_count;
 
 	struct client_pace pace;
+	struct client_overload overload;
 	struct client_path path;
 	struct client_series series;
 	/* A long request or reply last arrived at this time. */
@@ -104,6 +106,10 @@ struct client_session {
 	uint64_t short_until_us; /* see client_segment_suspect(); 0 = datagrams may be long */
 
 	struct client_operation_list queue; /* not yet in a datagram */
+	/* The queue ends with its late operations, from this one on. NULL means that it has none. */
+	struct client_operation *first_late;
+	/* The late operations are the excess of an overload: see CLIENT_EXCESS_SHARE. */
+	bool has_excess;
 	uint32_t queue_count;
 	uint32_t queue_bytes;
 	uint32_t uploads; /* whose turn has come */

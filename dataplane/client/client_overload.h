@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Decides what a handle sends to a node that cannot serve all of it, so that an overload costs only
+ * the excess. It reads no clock and does no I/O. It runs in the thread that uses the handle.
+ *
+ * In a long queue the oldest operation has the least time left. If it were always sent first, it
+ * would expire in flight, and the node would work only for callers that have given up. So:
+ *
+ *      time left                                   the operation
+ *      what it needs, and a quarter of a time-out  is timely, and is sent in its order
+ *      what it needs                               is late, and is sent when no timely one waits
+ *      less                                        is hopeless, and is not sent
+ *
+ * An operation needs a little more than the measured round trip, and at most half of the time-out,
+ * so a new one is always timely. A late one keeps its deadline. It thus waits through a failover,
+ * and a batch that fits its time-out is sent whole.
+ *
+ * Many handles together could still build a long queue at the node, where nothing can be taken
+ * back. So each session also limits its unanswered requests, by the node's delay and its refusals.
+ */
+#ifndef DATAPLANE_CLIENT_CLIENT_OVERLOAD_H
+#define DATAPLANE_CLIENT_CLIENT_OVERLOAD_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/param.h>
+
+/* Late operations that a busy node had no room for are the excess of an overload. They need the
+ * time-out divided by this in addition, so that the end of an overload leaves no write in doubt.
+ */
+#define CLIENT_EXCESS_SHARE 8u
+
+/* A round lasts at least this long, so that most blocking calls take no sample. */
+#define CLIENT_ROUND_US_MIN 1000u
+
+/* Measures how long requests or transfers take, including their repetitions. It takes one sample in
+ * each round, which ends when something that began in it has ended. A pause of the node or of the
+ * caller lengthens only one round, so the shorter of the last two counts.
+ */
+struct client_duration {
+	uint64_t round_began_us;
+	uint64_t last_us;
+	/* This is the shorter of the last two samples. */
+	uint64_t usual_us;
+};
+
+/* Notes that something has taken from 'began_us' to 'now_us'. Returns whether that ends a round. */
+static inline bool client_duration_note(struct client_duration *duration, uint64_t began_us,
+					uint64_t now_us)
+{
+	if (began_us < duration->round_began_us)
+		return false;
+	duration->usual_us = MIN(duration->last_us, now_us - began_us);
+	duration->last_us = now_us - began_us;
+	duration->round_began_us = MAX(now_us, began_us + CLIENT_ROUND_US_MIN);
+	return true;
+}
+
+/* Returns the time that an operation must have left to be sent at all. */
+static inline uint64_t client_overload_needed_us(uint64_t expected_us, uint64_t timeout_us)
+{
+	return MIN(expected_us + expected_us / 4, timeout_us / 2);
+}
+
+/* Returns the time that an operation must have left to be timely. */
+static inline uint64_t client_overload_timely_us(uint64_t expected_us, uint64_t timeout_us)
+{
+	return client_overload_needed_us(expected_us, timeout_us) + timeout_us / 4;
+}
+
+struct client_round_trip {
+	struct client_duration duration;
+	uint64_t shortest_us;
+	/* This counts as the round trip without a queue. It is the shortest one, but rises slowly
+	 * while even a single request is delayed, because the path may have become longer.
+	 */
+	uint64_t base_us;
+};
+
+/* This is a session's view of its node's load. The congestion window of client_pace.h counts only
+ * datagrams on the network, and shrinks only when a buffer has overflowed.
+ */
+struct client_overload {
+	uint64_t timeout_us;
+	/* Requests with a write are measured apart, because they also wait for a replica. */
+	struct client_round_trip reads;
+	struct client_round_trip writes;
+	/* A request that is sent now is expected to take this long. */
+	uint64_t expected_us;
+	/* After slow writes, the limit does not grow before this time. */
+	uint64_t held_until_us;
+	/* The last refusal that counted came at this time. */
+	uint64_t refused_us;
+	/* This many requests may be unanswered, including those that the node has put off. */
+	uint32_t limit;
+	uint32_t limit_max;
+	/* A pause after RETRY is doubled this many times. */
+	uint32_t doublings;
+};
+
+void client_overload_init(struct client_overload *overload, uint64_t timeout_us,
+			  uint32_t in_flight_max);
+
+/* This describes a reply that was no refusal. */
+struct client_served {
+	bool has_write;
+	/* This counts the session's unanswered requests, including this one. */
+	uint32_t outstanding;
+	uint64_t first_sent_us;
+	/* The reply has arrived between these times. Only the delay until the first one counts
+	 * against the node, because the caller may have been busy since.
+	 */
+	uint64_t missing_us;
+	uint64_t now_us;
+};
+
+/* Adjusts the limit to a new sample. Only client_overload_on_served() calls it. */
+void client_overload_end_round(struct client_overload *overload, const struct client_served *reply);
+
+/* Measures the round trip by a reply, and adjusts the limit once in each round. */
+static inline void client_overload_on_served(struct client_overload *overload,
+					     const struct client_served *reply)
+{
+	struct client_round_trip *trip = reply->has_write ? &overload->writes : &overload->reads;
+
+	overload->doublings = 0;
+	if (client_duration_note(&trip->duration, reply->first_sent_us, reply->now_us))
+		client_overload_end_round(overload, reply);
+}
+
+/* Backs off because a whole request, last sent at 'sent_us', got RETRY. A session that does not use
+ * up its limit is not the cause, and keeps its pace.
+ */
+void client_overload_on_refused(struct client_overload *overload, uint64_t sent_us, uint64_t now_us,
+				uint32_t outstanding);
+
+/* Lengthens 'pause_us' after repeated refusals, but to no more than half of the time that is left.
+ */
+uint64_t client_overload_pause_us(const struct client_overload *overload, uint64_t pause_us,
+				  uint64_t left_us);
+
+#endif
