@@ -79,6 +79,14 @@ static inline const uint8_t *client_operation_key(const struct client_operation 
 	return operation->wire + operation->key_offset;
 }
 
+/* Returns whether the operation continues what has had its turn: it is a part of a large value or
+ * its publication, an outcome query, or a probe. Such an operation is never late.
+ */
+static inline bool client_operation_continues(const struct client_operation *operation)
+{
+	return operation->part_of || operation->transfer || operation->query || operation->probed;
+}
+
 /* Writes the 'wire_size' bytes that are sent. */
 static inline void client_operation_write(const struct client_operation *operation, uint8_t *to)
 {

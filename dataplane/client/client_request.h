@@ -47,6 +47,7 @@ struct client_request {
 	uint64_t sent_us;       /* the last one */
 	uint64_t due_us;        /* WAITING, ORPHAN; CLIENT_FOREVER = the next session decides */
 	bool has_value;         /* in its reply */
+	bool has_write;
 	bool is_fence;
 	uint32_t reply_size_max;
 	uint32_t frames;             /* that it is charged for */
@@ -66,10 +67,11 @@ struct client_request {
 
 /* Takes as many operations from the front of the owner's queue as fit one datagram into a new
  * request in the outbox, numbered by the carrier's next sequence. Operations that can fit none end
- * with GODWIT_TOO_LARGE. False: no request was made.
+ * with GODWIT_TOO_LARGE. It stops at an operation whose deadline is before 'earliest_us', unless
+ * that continues earlier work. False: no request was made.
  */
 bool client_request_build(struct godwit *client, struct client_session *owner,
-			  struct client_session *carrier);
+			  struct client_session *carrier, uint64_t earliest_us);
 
 /* Sends the outbox as far as the kernel takes it. */
 void client_request_flush(struct godwit *client);

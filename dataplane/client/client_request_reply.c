@@ -84,14 +84,19 @@ static uint64_t age_us_of(const struct godwit *client, const struct client_opera
 }
 
 /* Returns the pause before the next attempt. 'operation' is NULL if it is resolved already. */
-static uint64_t wait_us_of(const struct godwit *client, const struct client_operation *operation,
+static uint64_t wait_us_of(const struct godwit *client, const struct client_session *session,
+			   const struct client_operation *operation,
 			   const struct wire_reply_op *reply)
 {
-	uint64_t least_us = operation ? age_us_of(client, operation) / RETRY_AGE_SHARE : 0;
+	const uint64_t least_us = operation ? age_us_of(client, operation) / RETRY_AGE_SHARE : 0;
+	uint64_t pause_us = client->retry_interval_us;
 
 	if (reply->status == WIRE_RETRY && reply->value_size >= 4)
-		return MAX(wire_get_u32(reply->value), MIN(least_us, client->retry_interval_us));
-	return client->retry_interval_us;
+		pause_us = MAX(wire_get_u32(reply->value), MIN(least_us, pause_us));
+	if (!operation || operation->deadline_us <= client->now_us)
+		return pause_us;
+	return client_overload_pause_us(&session->overload, pause_us,
+					operation->deadline_us - client->now_us);
 }
 
 static void redirect(struct godwit *client, struct client_operation *operation,
@@ -210,7 +215,7 @@ static void doubt_retry(struct godwit *client, struct client_session *session,
 static void retry(struct godwit *client, const struct client_request *request,
 		  struct client_operation *operation, const struct wire_reply_op *reply)
 {
-	const uint64_t wait_us = wait_us_of(client, operation, reply);
+	const uint64_t wait_us = wait_us_of(client, request->session, operation, reply);
 
 	doubt_retry(client, request->session, operation);
 	if (operation->opcode != WIRE_PUT_PART) {
@@ -296,7 +301,8 @@ static void stay(struct godwit *client, struct client_request *request,
 		struct client_operation *operation;
 
 		if (wire_opcode_rule(request->opcodes[i])->is_write) {
-			uint64_t asked_us = wait_us_of(client, request->operations[i], &replies[i]);
+			uint64_t asked_us = wait_us_of(client, request->session,
+						       request->operations[i], &replies[i]);
 
 			wait_us = asked_us > wait_us ? asked_us : wait_us;
 			if (request->operations[i])
@@ -372,6 +378,27 @@ static void note_answered(struct godwit *client, struct client_request *request)
 	}
 }
 
+/* Tells the session's limit whether the node has served the request, or put all of it off. */
+static void note_load(const struct godwit *client, const struct client_request *request,
+		      const struct wire_reply_op *replies, uint8_t op_count)
+{
+	struct client_session *session = request->session;
+	const struct client_served served = { .has_write = request->has_write,
+					      .outstanding = session->outstanding,
+					      .first_sent_us = request->first_sent_us,
+					      .missing_us = client->drained_us,
+					      .now_us = client->now_us };
+
+	for (uint32_t i = 0; i < op_count; i++) {
+		if (replies[i].status != WIRE_RETRY) {
+			client_overload_on_served(&session->overload, &served);
+			return;
+		}
+	}
+	client_overload_on_refused(&session->overload, request->sent_us, client->now_us,
+				   session->outstanding);
+}
+
 /* A fence is a DELETE without effect that takes the sequence number of a write too long for the
  * path. Returns whether the node has executed or finally refused it, and so will never execute the
  * write.
@@ -432,6 +459,7 @@ bool client_request_resolve(struct godwit *client, struct client_request *reques
 	if (!read_replies(request, op_count, body, body_size, replies))
 		return false;
 	note_answered(client, request);
+	note_load(client, request, replies, op_count);
 	if (request->cut || body_size > request->session->datagram_size_max)
 		request->session->long_passed_us = client->now_us;
 	for (uint32_t i = 0; i < op_count; i++)

@@ -49,6 +49,7 @@ struct client_session *client_session_find(struct godwit *client, struct node_ad
 		client_key_init(&session->key, client->world.random(client->world.context));
 	client_pace_init(&session->pace, client->retry_interval_us, client->timeout_us,
 			 client->in_flight_max);
+	client_overload_init(&session->overload, client->timeout_us, client->in_flight_max);
 	TAILQ_INIT(&session->queue);
 	TAILQ_INIT(&session->flight);
 	TAILQ_INIT(&session->overtaken);
@@ -128,11 +129,29 @@ bool client_session_may_write(const struct godwit *client, const struct client_s
 
 /* ---- queue and ring ---- */
 
+/* Puts the operation before the late ones of a queue that has some. One that continues earlier work
+ * also passes the timely ones, because it has no time to wait through so long a queue again.
+ */
+static void insert_before_late(struct client_session *session, struct client_operation *operation)
+{
+	struct client_operation *next = session->first_late;
+
+	if (client_operation_continues(operation)) {
+		next = TAILQ_FIRST(&session->queue);
+		while (next != session->first_late && client_operation_continues(next))
+			next = TAILQ_NEXT(next, list_link);
+	}
+	TAILQ_INSERT_BEFORE(next, operation, list_link);
+}
+
 void client_session_enqueue(struct godwit *client, struct client_session *session,
 			    struct client_operation *operation)
 {
 	operation->session = session;
-	TAILQ_INSERT_TAIL(&session->queue, operation, list_link);
+	if (session->first_late)
+		insert_before_late(session, operation);
+	else
+		TAILQ_INSERT_TAIL(&session->queue, operation, list_link);
 	session->queue_count++;
 	session->queue_bytes += operation->wire_size;
 	client_session_start(client, session);
@@ -148,6 +167,10 @@ void client_session_enqueue_first(struct godwit *client, struct client_session *
 
 void client_session_unqueue(struct client_session *session, struct client_operation *operation)
 {
+	if (operation == session->first_late) {
+		session->first_late = TAILQ_NEXT(operation, list_link);
+		session->has_excess &= session->first_late != NULL;
+	}
 	TAILQ_REMOVE(&session->queue, operation, list_link);
 	session->queue_count--;
 	session->queue_bytes -= operation->wire_size;
@@ -218,7 +241,7 @@ static bool can_send(const struct godwit *client, const struct client_session *s
 		     const struct client_session *carrier)
 {
 	return carrier->state == CLIENT_SESSION_OPEN && session->queue_count &&
-	       carrier->outstanding < client->in_flight_max && is_within_window(carrier) &&
+	       carrier->outstanding < carrier->overload.limit && is_within_window(carrier) &&
 	       !is_worn(client, carrier) && has_window(carrier) && has_room(client, carrier) &&
 	       carrier->path.state != CLIENT_PATH_AWAITED &&
 	       (!TAILQ_FIRST(&session->queue)->is_write ||
@@ -244,6 +267,68 @@ static void probe(struct godwit *client, struct client_session *session,
 	client_probe(client, session, TAILQ_FIRST(&session->queue));
 }
 
+/* Moves the late operations at the front of the queue behind the timely ones. They keep their order,
+ * and come before those that were late earlier, which have even less time.
+ */
+static void put_late_behind(struct client_session *session, uint64_t timely_us)
+{
+	struct client_operation *const earlier = session->first_late;
+	struct client_operation *first;
+
+	while ((first = TAILQ_FIRST(&session->queue)) != session->first_late &&
+	       first->deadline_us < timely_us && !client_operation_continues(first)) {
+		TAILQ_REMOVE(&session->queue, first, list_link);
+		if (earlier)
+			TAILQ_INSERT_BEFORE(earlier, first, list_link);
+		else
+			TAILQ_INSERT_TAIL(&session->queue, first, list_link);
+		if (session->first_late == earlier)
+			session->first_late = first;
+	}
+}
+
+/* Returns whether the oldest late operation is about to expire, although the node answers, because
+ * timely ones take all that may be sent.
+ */
+static bool finds_excess(const struct godwit *client, const struct client_session *session,
+			 const struct client_session *carrier)
+{
+	return TAILQ_FIRST(&session->queue) != session->first_late && carrier->losses_in_row == 0 &&
+	       TAILQ_LAST(&session->queue, client_operation_list)->deadline_us <
+		       client->now_us + client->timeout_us / CLIENT_EXCESS_SHARE &&
+	       !can_send(client, session, carrier);
+}
+
+/* Makes one request, or ends one hopeless operation. Returns false if it can do neither. */
+static bool send_next(struct godwit *client, struct client_session *session,
+		      struct client_session *carrier)
+{
+	const uint64_t expected_us = carrier->overload.expected_us;
+	uint64_t earliest_us =
+		client->now_us + client_overload_timely_us(expected_us, client->timeout_us);
+	struct client_operation *first;
+
+	put_late_behind(session, earliest_us);
+	if (!can_send(client, session, carrier))
+		return false;
+	first = TAILQ_FIRST(&session->queue);
+	if (first == session->first_late)
+		earliest_us = client->now_us +
+			      client_overload_needed_us(expected_us, client->timeout_us) +
+			      (session->has_excess ? client->timeout_us / CLIENT_EXCESS_SHARE : 0);
+	if (first->deadline_us < earliest_us && !client_operation_continues(first)) {
+		client_complete_later(client, first,
+				      first->refusal != GODWIT_OK ? first->refusal
+								  : GODWIT_TIMEOUT);
+		return true;
+	}
+	if (!client_request_build(client, session, carrier, earliest_us))
+		return false;
+	if (session->first_late && !session->has_excess)
+		session->has_excess = finds_excess(client, session, carrier);
+	return true;
+}
+
 void client_session_fill(struct godwit *client, struct client_session *session, bool only_full)
 {
 	struct client_session *carrier = client_session_carrier(client, session);
@@ -251,8 +336,7 @@ void client_session_fill(struct godwit *client, struct client_session *session, 
 	probe(client, session, carrier);
 	while (!only_full || session->queue_bytes >= client_segment_batch_size(client, carrier) ||
 	       session->queue_count >= WIRE_OP_COUNT_MAX) {
-		if (!can_send(client, session, carrier) ||
-		    !client_request_build(client, session, carrier))
+		if (session->queue_count == 0 || !send_next(client, session, carrier))
 			return;
 	}
 }

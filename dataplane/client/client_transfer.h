@@ -40,6 +40,9 @@ struct client_transfer {
 	struct client_session *uploads_to;
 	/* The transfer has started, and no longer waits for others to end. */
 	bool is_active;
+	/* The transfer is in the handle's 'late_transfers'. */
+	bool is_late;
+	uint64_t started_us;
 	/* A read collects the parts of its value in this buffer. */
 	struct client_value *value;
 	uint8_t publication[WIRE_REQUEST_OP_SIZE + 12 + WIRE_KEY_SIZE_MAX + WIRE_UPLOAD_SIZE +
