@@ -9,6 +9,7 @@
 #include <sys/param.h>
 
 #include "dataplane/proxy/proxy_ask.h"
+#include "dataplane/proxy/proxy_deadline.h"
 #include "dataplane/transport/transport_peer_room.h"
 #include "dataplane/wire/wire_options.h"
 
@@ -22,6 +23,8 @@
  * of them.
  */
 #define WINDOW_DATAGRAMS_MAX (DATAGRAMS_MAX / 4)
+/* A datagram that has waited is sent only if it has time for this many round trips. */
+#define NEEDED_ROUND_TRIPS 2u
 
 /* ---- tokens ---- */
 
@@ -100,15 +103,30 @@ static uint32_t weight_of(const struct proxy_datagram *datagram)
 	return MAX(datagram->size, datagram->reply_size);
 }
 
-static void send_first(struct proxy_claim *claim, void *context)
+static void send_first(struct proxy *proxy, struct proxy_datagram *datagram)
 {
-	struct proxy_datagram *datagram = container_of(claim, struct proxy_datagram, claim);
-	struct proxy *proxy = context;
-
 	choose_token(proxy, datagram);
 	datagram->first_sent_ms = proxy_now_ms(proxy);
 	datagram->interval_ms = proxy_window_wait_ms(datagram->window);
 	proxy_transmit(proxy, datagram);
+}
+
+/* Sends a datagram that has waited for its window, unless its answer would come too late. It then
+ * leaves the window to the next one, and ends as not applied at its deadline. In an overload the
+ * oldest datagram always has the least time left, so the owner would otherwise work only for those.
+ */
+static void take_grant(struct proxy_claim *claim, void *context)
+{
+	struct proxy_datagram *datagram = container_of(claim, struct proxy_datagram, claim);
+	struct proxy *proxy = context;
+	const uint64_t now_ms = proxy_now_ms(proxy);
+	const uint32_t needed_ms =
+		NEEDED_ROUND_TRIPS * proxy_window_longest_ms(datagram->window, now_ms);
+
+	if (proxy_datagram_is_late(proxy, datagram, now_ms + needed_ms))
+		proxy_leave_window(datagram);
+	else
+		send_first(proxy, datagram);
 }
 
 void proxy_pace(struct proxy *proxy, struct proxy_datagram *datagram)
@@ -128,7 +146,7 @@ void proxy_pace(struct proxy *proxy, struct proxy_datagram *datagram)
 		return;
 	}
 	datagram->window = window_of(proxy, proxy_partition_of(proxy, first));
-	datagram->claim = (struct proxy_claim){ .granted = send_first,
+	datagram->claim = (struct proxy_claim){ .granted = take_grant,
 						.size = weight,
 						.size_min = weight,
 						.kind = PROXY_CLAIM_DATAGRAM };
@@ -136,7 +154,7 @@ void proxy_pace(struct proxy *proxy, struct proxy_datagram *datagram)
 	 * congestion window.
 	 */
 	if (first->is_part || claim_in(proxy, datagram->window, &datagram->claim))
-		send_first(&datagram->claim, proxy);
+		send_first(proxy, datagram);
 }
 
 void proxy_note_reply(const struct proxy *proxy, struct proxy_datagram *datagram)

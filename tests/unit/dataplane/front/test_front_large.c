@@ -625,6 +625,57 @@ static void a_slow_owner_is_asked_again_for_what_did_not_fit(void)
 	}
 }
 
+static uint32_t count_of(const char *text, const char *word)
+{
+	uint32_t count = 0;
+
+	while ((text = strstr(text, word))) {
+		count++;
+		text++;
+	}
+	return count;
+}
+
+static enum unit_fate queue_for_node_1(struct unit_cluster *cluster, uint32_t from, uint32_t to,
+				       const uint8_t *frame, size_t size)
+{
+	(void)from, (void)frame, (void)size;
+	if (to != 1)
+		return UNIT_DELIVER;
+	return cluster->flight_count < 1000 ? UNIT_DELAY : UNIT_LOSE;
+}
+
+/* The link to the owner carries two frames in a millisecond, and so 1,000 writes in three seconds.
+ * Three times as many come. One that left just before its deadline would have an unknown outcome.
+ */
+static void a_write_that_has_waited_too_long_for_its_window_is_not_sent(void)
+{
+	struct story *story = begin(&resp_dialect);
+	const char *replies;
+
+	CU_ASSERT_EQUAL_FATAL(proxy_limit_wait(story->host.proxy, 250), 0);
+	story->host.proxy->port_room = PROXY_WINDOW_SIZE_MIN;
+	story->cluster.decide = queue_for_node_1;
+	story->cluster.holds_delayed = true;
+	for (uint32_t ms = 0; ms < 3000 || story->front.first || story->cluster.flight_count > 0;
+	     ms++) {
+		const char *key = key_of(1, ms % 500);
+
+		if (ms < 3000 && input.size == 0) {
+			add(&input, "*3\r\n$3\r\nSET\r\n$%zu\r\n%s\r\n$8000\r\n", strlen(key), key);
+			add_value(&input, 8000, ms);
+		}
+		make_trip(story);
+		for (uint32_t i = 0; i < 2 && story->cluster.flight_count > 0; i++)
+			unit_cluster_release(&story->cluster, 0);
+	}
+	replies = said(story);
+	CU_ASSERT(count_of(replies, "+OK") >= 950 && count_of(replies, "TRYAGAIN") > 0);
+	CU_ASSERT_EQUAL(count_of(replies, "may be done"), 0);
+	CU_ASSERT_EQUAL(count_at(story, 1, COUNT_OP_SET), count_of(replies, "+OK"));
+	end(story);
+}
+
 static size_t socket_room;
 
 /* A socket that takes 'socket_room' bytes, and then nothing. */
@@ -835,6 +886,7 @@ int main(void)
 		UNIT_TEST(a_limited_wait_allows_for_an_owner_that_is_slow_now),
 		UNIT_TEST(an_upload_outlasts_losses_while_its_owner_answers_others),
 		UNIT_TEST(a_slow_owner_is_asked_again_for_what_did_not_fit),
+		UNIT_TEST(a_write_that_has_waited_too_long_for_its_window_is_not_sent),
 		UNIT_TEST(an_append_whose_client_has_left_loses_its_turn),
 		UNIT_TEST(a_socket_may_take_any_share_of_a_reply),
 		UNIT_TEST(unexpected_long_replies_displace_no_lost_one),
