@@ -27,6 +27,8 @@ enum flow_state {
 struct request {
 	uint64_t planned; /* ticks: latency counts from here */
 	uint64_t sent;    /* ticks, of the last transmission */
+	/* The time-out counts from here, in ticks. */
+	uint64_t first_sent;
 	uint32_t sequence;
 	uint32_t kept_before; /* the flow's 'kept_bytes' when it began */
 	uint8_t op_count; /* 0 = answered, the place is free */

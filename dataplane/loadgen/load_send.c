@@ -89,7 +89,7 @@ static inline void complete(struct load_worker *worker, struct flow *flow, struc
 			    uint64_t planned, uint64_t now, struct transport_datagram *datagram)
 {
 	request->planned = planned;
-	request->sent = now;
+	request->first_sent = request->sent = now;
 	request->tries = 1;
 	if (worker->settings->ledger)
 		note_sending(worker->settings->ledger, flow_operations_of(flow, request),
@@ -294,7 +294,7 @@ uint32_t load_send_parts(struct load_worker *worker, uint64_t now)
 		return 0;
 	acquired = worker->transport->ops->acquire(worker->transport, datagrams, PARTS_BURST);
 	while (built < acquired && (request = load_large_next(worker, now, &flow)) != NULL) {
-		request->sent = now;
+		request->first_sent = request->sent = now;
 		request->tries = 1;
 		encode(worker, flow, request, &datagrams[built++]);
 		tally_add(&load_worker_tally(worker, request->planned)->sent, 1);

@@ -106,7 +106,8 @@ static bool may_repeat(const struct load_worker *worker, const struct request *r
 		return request->tries < LOAD_TRIES_MAX;
 	if (settings->repeat_ticks == 0)
 		return request->tries <= settings->retries;
-	return now - request->planned < settings->timeout_ticks;
+	/* The planned time would leave none to the requests of an overload, which are all late. */
+	return now - request->first_sent < settings->timeout_ticks;
 }
 
 static void expire_flow(struct load_worker *worker, struct flow *flow, uint64_t now)
