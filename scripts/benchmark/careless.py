@@ -3,16 +3,15 @@
 docs/reference/performance.md has the method."""
 import contextlib
 import json
-import os
 import pathlib
-import re
 import sys
 import time
 from collections.abc import Iterator
 from typing import Any
 
+from benchmark.control_group import command_in, control_group
 from benchmark.pair import RESP_PORT, TESTS
-from benchmark.process import Failed, output_of, wait_until
+from benchmark.process import output_of, wait_until
 from benchmark.production import show
 from benchmark.production_rig import System, godwit, network
 from benchmark.run import Run
@@ -42,16 +41,9 @@ ROWS = {
 @contextlib.contextmanager
 def memory_limit(number: int) -> Iterator[list[str]]:
     """Makes a control group, and yields the command that runs a program in it."""
-    own = re.search(r"^\d+:memory:(.*)", pathlib.Path("/proc/self/cgroup").read_text(encoding="utf-8"), re.MULTILINE)
-    group = pathlib.Path("/sys/fs/cgroup" + (f"/memory{own[1]}" if own else ""), f"godwit-bench-{os.getpid()}-{number}")
-    with contextlib.ExitStack() as stack:
-        try:
-            group.mkdir()
-            stack.callback(group.rmdir)
-            (group / ("memory.limit_in_bytes" if own else "memory.max")).write_text(LIMIT, encoding="ascii")
-        except OSError as error:
-            raise Failed(f"the part careless needs a control group for memory; leave it out with --only: {error}") from error
-        yield ["sh", "-c", 'echo $$ >"$0" && exec "$@"', str(group / "cgroup.procs")]
+    with control_group("careless", "memory", number) as group:
+        (group / ("memory.max" if (group / "memory.max").exists() else "memory.limit_in_bytes")).write_text(LIMIT, encoding="ascii")
+        yield command_in(group)
 
 
 def result_of(program: str, *arguments: object) -> dict[str, Any]:

@@ -1,0 +1,61 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The good answers and unknown writes of libgodwit, against an offered load of up to five times the nodes' capacity.
+
+Three nodes of `godwitctl init --store` get a twentieth of a CPU each, so that one thread can overload them. tests/bench/bench_overload
+submits 90 % GETs and 10 % SETs of 1,000 bytes, at random times. The capacity is the best rate with a fixed number of pending requests.
+Good answers are counted once the load has lasted for two time-outs. Unknown writes are counted from its start until after its end.
+"""
+import contextlib
+import pathlib
+from collections.abc import Sequence
+
+from benchmark.control_group import command_in, control_group
+from benchmark.pair import HTTPS_PORT
+from benchmark.process import program_of
+from benchmark.production import show
+from benchmark.production_rig import DATA_HOSTS, System, godwit, network
+from benchmark.run import Run
+from benchmark.tcp_load import connected
+
+HANDLES = (1, 200)
+PENDING = (500, 4000)
+LOADS_PERCENT = (50, 90, 120, 200, 300, 500)
+WARM_S, SECONDS = 2, 4
+QUOTA_US, PERIOD_US = 1000, 20_000
+
+
+def limit_cpu(groups: Sequence[pathlib.Path], is_limited: bool) -> None:
+    for group in groups:
+        if (group / "cpu.max").exists():
+            (group / "cpu.max").write_text(f"{QUOTA_US if is_limited else 'max'} {PERIOD_US}", encoding="ascii")
+        else:
+            (group / "cpu.cfs_period_us").write_text(str(PERIOD_US), encoding="ascii")
+            (group / "cpu.cfs_quota_us").write_text(str(QUOTA_US if is_limited else -1), encoding="ascii")
+
+
+def measure_curve(run: Run, system: System, groups: Sequence[pathlib.Path], handles: int) -> dict[str, object]:
+    seconds = run.seconds_given or SECONDS
+    arguments = [DATA_HOSTS[0], f"{system.hosts[0]}:{HTTPS_PORT}", system.files / "ca.pem", system.files / "app.secret", handles]
+    points = {}
+    with connected([program_of(run.build, "bench_overload"), *map(str, arguments)]) as turn, contextlib.ExitStack() as stack:
+        turn("fill")
+        stack.callback(limit_cpu, groups, False)
+        limit_cpu(groups, True)
+        capacity = max(turn(f"pending {count} 1 {seconds}")["good"] for count in PENDING) / seconds
+        print(f"libgodwit with {handles} handle{'s' * (handles > 1)}: the capacity is {capacity:,.0f} answers a second")
+        show("planned load, % of the capacity", "offered, %", "good answers, %", "confirmed writes", "unknown writes")
+        for percent in LOADS_PERCENT:
+            found = turn(f"rate {capacity * percent / 100} {WARM_S} {seconds}")
+            offered, good = (100 * found[name] / seconds / capacity for name in ("offered", "good"))
+            show(f"  {percent}", offered, good, f"{found['writes_confirmed']:,}", f"{found['writes_unknown']:,}")
+            points[percent] = {**found, "offered_percent": offered, "good_percent": good}
+    return {"capacity_per_s": capacity, "by_load_percent": points}
+
+
+def measure_overload(run: Run) -> None:
+    run.need_network()
+    program_of(run.build, "bench_overload")
+    with network(), contextlib.ExitStack() as stack:
+        groups = [stack.enter_context(control_group("overload", "cpu", number)) for number in range(3)]
+        system = stack.enter_context(godwit(run, 3, {}, [command_in(group) for group in groups]))
+        run.others["overload"] = {handles: measure_curve(run, system, groups, handles) for handles in HANDLES}
