@@ -86,6 +86,7 @@ struct godwit {
 	/* These transfers have waited until they were late. The newest comes first. */
 	struct client_transfer_list late_transfers;
 	struct client_duration transfer_duration;
+	struct client_excess excess;
 	struct client_guess guess;
 	uint32_t transfers_active;
 	uint32_t parts_max;     /* under way for each value; 0 without client_transfer_follow_progress() */

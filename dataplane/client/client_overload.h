@@ -29,6 +29,15 @@
  */
 #define CLIENT_EXCESS_SHARE 8u
 
+/* A handle remembers an excess for one time-out. A new partition map may send those operations to
+ * other sessions, which have measured no delay yet, and get them from all handles at once.
+ */
+struct client_excess {
+	uint64_t until_us;
+	/* The overloaded session has expected a request to take this long. */
+	uint64_t expected_us;
+};
+
 /* A round lasts at least this long, so that most blocking calls take no sample. */
 #define CLIENT_ROUND_US_MIN 1000u
 

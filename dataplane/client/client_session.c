@@ -167,10 +167,8 @@ void client_session_enqueue_first(struct godwit *client, struct client_session *
 
 void client_session_unqueue(struct client_session *session, struct client_operation *operation)
 {
-	if (operation == session->first_late) {
+	if (operation == session->first_late)
 		session->first_late = TAILQ_NEXT(operation, list_link);
-		session->has_excess &= session->first_late != NULL;
-	}
 	TAILQ_REMOVE(&session->queue, operation, list_link);
 	session->queue_count--;
 	session->queue_bytes -= operation->wire_size;
@@ -303,7 +301,9 @@ static bool finds_excess(const struct godwit *client, const struct client_sessio
 static bool send_next(struct godwit *client, struct client_session *session,
 		      struct client_session *carrier)
 {
-	const uint64_t expected_us = carrier->overload.expected_us;
+	const bool has_excess = client->now_us < client->excess.until_us;
+	const uint64_t expected_us =
+		MAX(carrier->overload.expected_us, has_excess ? client->excess.expected_us : 0);
 	uint64_t earliest_us =
 		client->now_us + client_overload_timely_us(expected_us, client->timeout_us);
 	struct client_operation *first;
@@ -315,7 +315,7 @@ static bool send_next(struct godwit *client, struct client_session *session,
 	if (first == session->first_late)
 		earliest_us = client->now_us +
 			      client_overload_needed_us(expected_us, client->timeout_us) +
-			      (session->has_excess ? client->timeout_us / CLIENT_EXCESS_SHARE : 0);
+			      (has_excess ? client->timeout_us / CLIENT_EXCESS_SHARE : 0);
 	if (first->deadline_us < earliest_us && !client_operation_continues(first)) {
 		client_complete_later(client, first,
 				      first->refusal != GODWIT_OK ? first->refusal
@@ -324,8 +324,9 @@ static bool send_next(struct godwit *client, struct client_session *session,
 	}
 	if (!client_request_build(client, session, carrier, earliest_us))
 		return false;
-	if (session->first_late && !session->has_excess)
-		session->has_excess = finds_excess(client, session, carrier);
+	if (session->first_late && finds_excess(client, session, carrier))
+		client->excess = (struct client_excess){ client->now_us + client->timeout_us,
+							 carrier->overload.expected_us };
 	return true;
 }
 

@@ -108,8 +108,6 @@ struct client_session {
 	struct client_operation_list queue; /* not yet in a datagram */
 	/* The queue ends with its late operations, from this one on. NULL means that it has none. */
 	struct client_operation *first_late;
-	/* The late operations are the excess of an overload: see CLIENT_EXCESS_SHARE. */
-	bool has_excess;
 	uint32_t queue_count;
 	uint32_t queue_bytes;
 	uint32_t uploads; /* whose turn has come */

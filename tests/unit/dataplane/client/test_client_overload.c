@@ -77,12 +77,14 @@ static struct client_session *session(void)
 	return client_session_lookup(scene.fake->client, scene.fake->ports[0].address);
 }
 
+/* An operation that expires on its way to a new owner ends with NOT_OWNER or NO_SERVER. */
 static void count(void *context, const struct godwit_result *result)
 {
 	(void)context;
 	scene.good += result->status == GODWIT_OK;
 	scene.unknown += result->status == GODWIT_UNKNOWN;
-	scene.not_done += result->status == GODWIT_TIMEOUT || result->status == GODWIT_RETRY;
+	scene.not_done += result->status == GODWIT_TIMEOUT || result->status == GODWIT_RETRY ||
+			  result->status == GODWIT_NOT_OWNER || result->status == GODWIT_NO_SERVER;
 }
 
 static struct godwit_operation operation_of(enum godwit_opcode opcode)
@@ -192,6 +194,18 @@ static void an_overload_under_a_short_time_out_costs_only_the_excess(void)
 {
 	begin(20, 50, 200);
 	overload(5, 400);
+	end();
+}
+
+/* The new owner takes 60 ms and has room for all, but its session has measured nothing yet. */
+static void a_move_that_ends_an_overload_leaves_no_write_in_doubt(void)
+{
+	begin(1000, 10 * MS, 0);
+	offer(5 * MS, 3 * SECOND);
+	scene.fake->owners[partition()] = 1;
+	scene.fake->map_version++;
+	scene.service_us = 0;
+	scene.path_us = 60 * MS;
 	end();
 }
 
@@ -397,6 +411,7 @@ int main(void)
 		UNIT_TEST(a_queue_of_other_clients_lowers_the_limit_and_raises_the_needed_time),
 		UNIT_TEST(an_overload_behind_a_long_round_trip_costs_only_the_excess),
 		UNIT_TEST(an_overload_under_a_short_time_out_costs_only_the_excess),
+		UNIT_TEST(a_move_that_ends_an_overload_leaves_no_write_in_doubt),
 		UNIT_TEST(an_overload_of_large_values_costs_only_the_excess),
 		UNIT_TEST(parts_pass_the_queue_of_an_overload),
 		UNIT_TEST(a_batch_that_just_fits_is_sent_whole_and_in_order),
