@@ -106,7 +106,9 @@ struct godwit; /* a handle: one client of one cluster */
 struct godwit_options {
 	size_t struct_size; /* set by GODWIT_OPTIONS_INIT */
 
-	/* Each operation ends within this time. At most GODWIT_TIMEOUT_MS_MAX. Default 1000. */
+	/* Each operation ends within this time, which includes its wait in the handle's queue. In an overload, one that has too
+	 * little time left ends earlier and unsent. At most GODWIT_TIMEOUT_MS_MAX. Default 1000.
+	 */
 	uint32_t timeout_ms;
 
 	/* How long godwit_open() waits for a server. Default 3000. */
@@ -118,7 +120,7 @@ struct godwit_options {
 	 */
 	uint32_t retry_interval_ms;
 
-	/* Most datagrams in flight to each server port, 1..256; fewer after losses. Default 64. */
+	/* Most datagrams in flight to each server port, 1..256; fewer after losses, delays or refusals. Default 64. */
 	uint32_t in_flight_max;
 
 	/* Most operations that may be pending: accepted, and without an outcome yet. Default 65536. */
