@@ -34,7 +34,9 @@ static void on_saved(void *context, int error, bool is_removed)
 
 static struct state_file *open_file(struct cluster_state_file *content)
 {
-	const struct state_file_options options = { path, PARTITIONS, base, on_saved, NULL, false };
+	const struct state_file_options options = {
+		.path = path, .partition_count = PARTITIONS, .base = base, .saved = on_saved
+	};
 	struct state_file *file;
 
 	FUZZ_CHECK(state_file_open(&file, &options, content) == 0);
