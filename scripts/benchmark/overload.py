@@ -3,10 +3,12 @@
 
 Three nodes of `godwitctl init --store` get a twentieth of a CPU each, so that one thread can overload them. tests/bench/bench_overload
 submits 90 % GETs and 10 % SETs of 1,000 bytes, at random times. The capacity is the best rate with a fixed number of pending requests.
+Under a quota it drifts by up to a factor of two, so it is measured before and after each load.
 Good answers are counted once the load has lasted for two time-outs. Unknown writes are counted from its start until after its end.
 """
 import contextlib
 import pathlib
+import statistics
 from collections.abc import Sequence
 
 from benchmark.control_group import command_in, control_group
@@ -19,7 +21,7 @@ from benchmark.tcp_load import connected
 
 HANDLES = (1, 200)
 PENDING = (500, 4000)
-LOADS_PERCENT = (50, 90, 120, 200, 300, 500)
+LOADS_PERCENT = (50, 100, 200, 300, 500)
 WARM_S, SECONDS = 2, 4
 QUOTA_US, PERIOD_US = 1000, 20_000
 
@@ -41,15 +43,19 @@ def measure_curve(run: Run, system: System, groups: Sequence[pathlib.Path], hand
         turn("fill")
         stack.callback(limit_cpu, groups, False)
         limit_cpu(groups, True)
-        capacity = max(turn(f"pending {count} 1 {seconds}")["good"] for count in PENDING) / seconds
-        print(f"libgodwit with {handles} handle{'s' * (handles > 1)}: the capacity is {capacity:,.0f} answers a second")
-        show("planned load, % of the capacity", "offered, %", "good answers, %", "confirmed writes", "unknown writes")
+        rates = {count: turn(f"pending {count} 1 {seconds}")["good"] / seconds for count in PENDING}
+        best = max(rates, key=rates.__getitem__)
+        capacities = [rates[best]]
+        print(f"libgodwit with {handles} handle{'s' * (handles > 1)}")
+        show("planned load, % of the capacity", "capacity, 1/s", "offered, %", "good answers, %", "confirmed writes", "unknown writes")
         for percent in LOADS_PERCENT:
-            found = turn(f"rate {capacity * percent / 100} {WARM_S} {seconds}")
+            found = turn(f"rate {capacities[-1] * percent / 100} {WARM_S} {seconds}")
+            capacities.append(turn(f"pending {best} 1 {seconds}")["good"] / seconds)
+            capacity = statistics.mean(capacities[-2:])
             offered, good = (100 * found[name] / seconds / capacity for name in ("offered", "good"))
-            show(f"  {percent}", offered, good, f"{found['writes_confirmed']:,}", f"{found['writes_unknown']:,}")
-            points[percent] = {**found, "offered_percent": offered, "good_percent": good}
-    return {"capacity_per_s": capacity, "by_load_percent": points}
+            show(f"  {percent}", f"{capacity:,.0f}", offered, good, f"{found['writes_confirmed']:,}", f"{found['writes_unknown']:,}")
+            points[percent] = {**found, "capacity_per_s": capacity, "offered_percent": offered, "good_percent": good}
+    return {"capacity_per_s": statistics.median(capacities), "by_load_percent": points}
 
 
 def measure_overload(run: Run) -> None:
