@@ -132,21 +132,19 @@ static void a_pause_of_the_own_cluster_does_not_lead_to_a_rival(void)
 	fake_server_destroy(fake);
 }
 
-/* The stranger answers faster than the own cluster, and the time between the calls is no silence. */
+/* The own cluster gets half of the present call to answer, however long ago it was silent before. */
 static void an_idle_hour_is_no_silence(void)
 {
 	struct fake_server *fake = open_used(3, 400, NULL);
+	uint64_t start_us;
 
 	replace(fake, 0, OTHER);
 	set_dead(fake, 1, true);
 	set_dead(fake, 2, true);
 	CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_NO_SERVER);
-	fake->now_us += 3600 * SECOND_US;
-	give_all_to(fake, 1);
-	set_dead(fake, 1, false);
-	set_dead(fake, 2, false);
+	start_us = fake->now_us += 3600 * SECOND_US;
 	CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
-	CU_ASSERT_EQUAL(requests_at(fake, 0), 0);
+	CU_ASSERT(fake->now_us >= start_us + 200000);
 	fake_server_destroy(fake);
 }
 
