@@ -6,6 +6,7 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/manager_state.h"
+#include "controlplane/placement/contract.h"
 #include "storage/partition_export.h"
 #include "storage/partition_layout.h"
 #include "tests/simulation/disk_scenes.h"
@@ -236,6 +237,59 @@ static void no_partition_is_handed_to_a_target_that_is_cut_off_from_the_voters(v
 	CU_ASSERT_EQUAL(play(bid_while_cut_off, 5).violation.invariant, 0);
 }
 
+static bool is_claimed_by_target(struct sim *sim)
+{
+	struct partition_claims claims;
+
+	return sim_node_claim(sim->servers[1].node, sim->now_us, 0, &claims) == 0;
+}
+
+static bool has_backup(struct sim *sim)
+{
+	return cluster_entry(sim->servers[1].node->cluster, 0)->backups[0].id != 0;
+}
+
+/* A move is cancelled while the target holds its claim back. Later the owner dies, and an operator
+ * gives the partition to that target, and orders a second copy.
+ */
+static void own_after_a_failed_move(void *context, struct sim *sim)
+{
+	const struct replica_manager *target = migrator_manager(sim->servers[1].node->migrator);
+	const uint64_t end_us = sim->now_us + 2 * SECOND_US;
+	char error[CLUSTER_ERROR_SIZE];
+
+	(void)context;
+	sim_set_pauses(sim, 30000);
+	CU_ASSERT(sim_order(sim, 1, 0));
+	while (!(target->replica && target->replica[0].proposal.is_held) && sim->now_us < end_us &&
+	       sim->history.violation.invariant == 0)
+		sim_run_for(sim, 1, NULL);
+	CU_ASSERT(sim->now_us < end_us);
+	CU_ASSERT(sim_cancel(sim, 0, 0));
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[0].node, 0));
+	sim_crash_node(sim, 0);
+	sim->is_given_up[0] = true;
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_claimed_by_target));
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, has_moved));
+	CU_ASSERT_EQUAL(placement_set_copies(sim->servers[1].node->cluster, 2, error), 0);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, has_backup));
+}
+
+static void a_failed_move_does_not_keep_its_target_from_naming_a_backup(void)
+{
+	const struct sim_script script = { .run = own_after_a_failed_move };
+	struct sim_result result;
+
+	/* This seed begins with one copy. */
+	sim_run(&(struct sim_options){ .seed = 3,
+				       .node_count = 5,
+				       .copies = SIM_COPIES_ANY,
+				       .script = &script },
+		&result);
+	CU_ASSERT_EQUAL(result.violation.invariant, 0);
+}
+
 static bool has_scanned_again(struct sim *sim)
 {
 	return copy_of(sim)->rescans > 0;
@@ -461,6 +515,7 @@ int main(void)
 		UNIT_TEST(nothing_expires_after_the_owner_has_counted),
 		UNIT_TEST(a_target_claims_no_copy_that_differs),
 		UNIT_TEST(a_late_target_loses_to_an_operators_claim),
+		UNIT_TEST(a_failed_move_does_not_keep_its_target_from_naming_a_backup),
 		UNIT_TEST(no_partition_is_handed_to_a_target_that_is_cut_off_from_the_voters),
 		UNIT_TEST(a_target_keeps_its_copy_until_the_owner_that_has_won_serves),
 		UNIT_TEST(a_target_keeps_a_copy_that_is_newer_than_the_owners_file),

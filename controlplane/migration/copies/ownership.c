@@ -101,6 +101,8 @@ void ownership_set_backups(struct replica_manager *manager, struct replica *repl
 void ownership_withdraw(struct replica *replica)
 {
 	replica->proposal.state = PROPOSAL_NONE;
+	/* A later change of the backups builds on this proposal, and must not be held back. */
+	replica->proposal.is_held = false;
 }
 
 void ownership_follow_role(struct replica *replica)
