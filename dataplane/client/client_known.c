@@ -43,6 +43,7 @@ static void follow_tag(struct godwit *client)
 	}
 	if (!is_change)
 		return;
+	known->changed_us = client->now_us;
 	known->has_news = false;
 	known->strangers = (struct client_strangers){ .first_us = 0 };
 	client_map_want_anew(client, NULL);

@@ -31,6 +31,8 @@ struct client_known {
 	bool has_news;
 	/* The handle does not report answers to the record before this time. */
 	uint64_t report_after_us;
+	/* The handle has last changed to another cluster at this time, or never if it is 0. */
+	uint64_t changed_us;
 	struct client_strangers strangers;
 };
 

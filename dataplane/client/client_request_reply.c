@@ -279,7 +279,9 @@ static void conclude(struct godwit *client, const struct client_request *request
 	}
 	queried = *reply;
 	sent_us = client_query_end(operation);
-	if (!wire_query_conclude(&queried, operation->opcode,
+	/* Another cluster has never seen the write, although the former one may have executed it. */
+	if (sent_us <= client->known.changed_us ||
+	    !wire_query_conclude(&queried, operation->opcode,
 				 (client_now_us(client) - sent_us) / 1000)) {
 		client_complete_status(client, operation, GODWIT_UNKNOWN);
 		return;

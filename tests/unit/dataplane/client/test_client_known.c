@@ -262,6 +262,44 @@ static void the_old_cluster_gets_no_request_after_a_change(void)
 	fake_server_destroy(fake);
 }
 
+/* Node 1 takes a write and falls silent. The node of another cluster has never seen that write. */
+static bool change_after_write(struct fake_server *fake, struct fake_port *port,
+			       const struct wire_header *header, const uint8_t *bytes, size_t size)
+{
+	uint8_t reply[WIRE_HEADER_SIZE + WIRE_REPLY_OP_SIZE + sizeof(uint64_t)];
+	struct wire_header answer = *header;
+
+	(void)size;
+	if (port->node == 1 && bytes[WIRE_HEADER_SIZE] == WIRE_SET) {
+		set_dead(fake, 1, true);
+		replace(fake, 0, OTHER);
+		give_all_to(fake, 0);
+		return true;
+	}
+	if (bytes[WIRE_HEADER_SIZE] != WIRE_RECALL)
+		return false;
+	answer.kind = WIRE_REPLY;
+	wire_header_write(reply, &answer);
+	wire_put_u64(wire_reply_op_write(reply + WIRE_HEADER_SIZE, WIRE_RECALL, WIRE_OK, 0, 8),
+		     60000);
+	reply[WIRE_HEADER_SIZE + WIRE_AT_REPLY_FLAGS] = WIRE_REPLY_NOT_SEEN;
+	fake_server_send(fake, port, reply, sizeof(reply));
+	return true;
+}
+
+static void a_write_in_doubt_is_not_repeated_in_another_cluster(void)
+{
+	struct fake_server *fake = open_used(2, 5000, "cache");
+	const uint64_t version = fake->version;
+
+	fake->client->has_copies = true;
+	fake->intercept = change_after_write;
+	CU_ASSERT_EQUAL(set_in(fake, 1), GODWIT_UNKNOWN);
+	CU_ASSERT(fake->client->known.tag == OTHER && fake->version == version);
+	CU_ASSERT_EQUAL(set_in(fake, 1), GODWIT_OK);
+	fake_server_destroy(fake);
+}
+
 /* ---- nodes that tell no cluster ---- */
 
 static void nodes_of_the_last_release_serve_beside_new_ones(void)
@@ -355,6 +393,7 @@ int main(void)
 		UNIT_TEST(a_client_that_came_before_its_cluster_learns_it),
 		UNIT_TEST(a_new_handle_needs_no_given_node),
 		UNIT_TEST(an_idle_handle_follows_the_others_to_new_hosts),
+		UNIT_TEST(a_write_in_doubt_is_not_repeated_in_another_cluster),
 		{ NULL, NULL },
 	};
 
