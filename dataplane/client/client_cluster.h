@@ -34,6 +34,8 @@ struct godwit_cluster {
 
 	/* This is WIRE_CLUSTER_UNTOLD until a member has told the cluster's tag. */
 	_Atomic uint32_t tag;
+	/* This is the last value of 'tag' whose cluster has granted a session. */
+	_Atomic uint32_t granted_tag;
 	/* The cluster has last answered a handle at about this time. */
 	_Atomic uint64_t served_us;
 

@@ -110,6 +110,8 @@ void client_known_on_grant(struct godwit *client, struct client_session *session
 	session->is_outdated = false;
 	if (client->known.tag == WIRE_CLUSTER_UNTOLD && tag > WIRE_CLUSTER_NONE_YET)
 		propose(client, tag);
+	if (tag == client->known.cluster->tag)
+		client->known.cluster->granted_tag = tag;
 }
 
 /* ---- strangers ---- */
@@ -194,7 +196,10 @@ bool client_known_admits(struct godwit *client, struct client_session *session, 
 		return true;
 	if (tag == WIRE_CLUSTER_NONE_YET)
 		return false;
-	if (tag != known->tag) {
+	/* A change is final only with a session, because the other cluster may refuse the client. */
+	if (tag != known->tag && tag == known->cluster->granted_tag) {
+		propose(client, tag);
+	} else if (tag != known->tag) {
 		note_stranger(client, session, reply);
 		if ((are_all_replaced(known) || is_silent_enough(client, reply)) &&
 		    is_given(client, session, reply))

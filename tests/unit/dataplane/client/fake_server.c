@@ -368,6 +368,8 @@ static void on_hello(struct fake_server *fake, struct fake_port *port,
 {
 	struct wire_header answer = reply_header(fake, header, WIRE_HELLO_REPLY);
 	uint8_t bytes[WIRE_HEADER_SIZE + WIRE_HELLO_BODY_SIZE];
+	const uint8_t verdict =
+		fake->refusing >> port->node & 1 ? WIRE_HELLO_REFUSED : WIRE_HELLO_GRANTED;
 	uint64_t challenge;
 	struct wire_hello hello;
 
@@ -395,8 +397,7 @@ static void on_hello(struct fake_server *fake, struct fake_port *port,
 			.client_nonce = hello.client_nonce,
 			.challenge = challenge,
 			.boot_id = fake->boot_id + ((uint64_t)port->node << 32),
-			.stage = hello.challenge == challenge ? WIRE_HELLO_GRANTED
-							      : WIRE_HELLO_CHALLENGE,
+			.stage = hello.challenge == challenge ? verdict : WIRE_HELLO_CHALLENGE,
 			.version_max = WIRE_VERSION,
 			.worker_count = (uint16_t)fake->worker_count,
 			.partition_count = (uint16_t)fake->partition_count,

@@ -100,6 +100,8 @@ struct fake_server {
 	uint64_t started_us;
 	/* Each node tells this tag of its cluster. 0 is what a node of release 0.6.0 tells. */
 	uint32_t cluster_tags[FAKE_NODE_MAX];
+	/* These nodes, a bit each, grant no session. */
+	uint32_t refusing;
 	uint32_t split; /* these nodes, a bit each, believe that node 0 owns all, by map version 1 */
 	uint32_t lose; /* so many datagrams of the client, now */
 

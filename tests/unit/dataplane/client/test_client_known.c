@@ -162,6 +162,26 @@ static void an_old_address_of_a_name_is_not_given(void)
 	fake_server_destroy(fake);
 }
 
+/* The stranger has the only given address, and other users or another key. */
+static void a_client_returns_from_a_stranger_that_refuses_it(void)
+{
+	struct fake_server *fake = open_used(3, 0, NULL);
+
+	replace(fake, 0, OTHER);
+	fake->refusing = 1;
+	set_dead(fake, 1, true);
+	set_dead(fake, 2, true);
+	for (uint32_t i = 0; i < 15; i++)
+		CU_ASSERT_NOT_EQUAL(set_in(fake, 0), GODWIT_OK);
+	CU_ASSERT_EQUAL(fake->client->known.tag, OTHER);
+	give_all_to(fake, 1);
+	set_dead(fake, 1, false);
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		CU_ASSERT_EQUAL(set_in(fake, p), GODWIT_OK);
+	CU_ASSERT_EQUAL(requests_at(fake, 0), 0);
+	fake_server_destroy(fake);
+}
+
 /* ---- a cluster that was created anew ---- */
 
 static struct fake_server *create_anew(uint32_t node_count, uint32_t timeout_ms, const char *name)
@@ -394,6 +414,7 @@ int main(void)
 		UNIT_TEST(a_new_handle_needs_no_given_node),
 		UNIT_TEST(an_idle_handle_follows_the_others_to_new_hosts),
 		UNIT_TEST(a_write_in_doubt_is_not_repeated_in_another_cluster),
+		UNIT_TEST(a_client_returns_from_a_stranger_that_refuses_it),
 		{ NULL, NULL },
 	};
 
