@@ -10,7 +10,7 @@
 
 /* Another cluster at a given address is taken after the own one has been silent for this long. */
 #define SILENCE_US 1000000u
-/* It takes this long if both have run at the same time, and no host name leads to the other. */
+/* It takes this long if both have run at the same time, and the seeds have no host name. */
 #define RIVAL_SILENCE_US 10000000u
 
 /* ---- following the record ---- */
@@ -135,6 +135,10 @@ static void note_stranger(struct godwit *client, const struct client_session *se
 
 	if (known->cluster->served_us >= strangers->first_us)
 		*strangers = (struct client_strangers){ .first_us = client->now_us };
+	/* Silence begins only when the own cluster is being asked, and its answer would be reported. */
+	if (strangers->silent_us == 0 && client->fetch.is_wanted &&
+	    client->now_us >= known->cluster->served_us + CLIENT_REPORT_US)
+		strangers->silent_us = client->now_us;
 	if (strangers->last_us == 0 || client->now_us > strangers->last_us + pause_us ||
 	    !client->fetch.is_wanted)
 		strangers->asking_us = client->now_us;
@@ -165,7 +169,8 @@ static bool is_silent_enough(const struct godwit *client, const struct wire_hell
 	const uint64_t silence_us =
 		is_younger || client->seeds.has_names ? SILENCE_US : RIVAL_SILENCE_US;
 
-	return client->now_us >= known->strangers.first_us + silence_us &&
+	return known->strangers.silent_us != 0 &&
+	       client->now_us >= known->strangers.silent_us + silence_us &&
 	       client->now_us >=
 		       known->strangers.asking_us + MIN(SILENCE_US, client->timeout_us / 2);
 }

@@ -9,10 +9,15 @@
 #include "dataplane/client/client_cluster.h"
 #include "dataplane/wire/wire_hello.h"
 
+/* A handle tells the record of its cluster's answers at most once in this time. */
+#define CLIENT_REPORT_US 100000u
+
 /* A stranger is a node of another cluster. This describes their answers since the own cluster's last one. */
 struct client_strangers {
 	uint64_t first_us;
 	uint64_t last_us;
+	/* The own cluster's silence counts from this time. It is 0 if that has not begun. */
+	uint64_t silent_us;
 	/* The handle has asked its own cluster without a pause since this time. */
 	uint64_t asking_us;
 	/* This has a bit for each known node at whose address a stranger has answered. */
@@ -46,11 +51,9 @@ static inline bool client_known_is_due(const struct client_known *known)
 /* Notes that the own cluster has answered. Most calls write nothing that other threads read. */
 static inline void client_known_note_answer(struct client_known *known, uint64_t now_us)
 {
-	const uint64_t interval_us = 100000;
-
 	if (now_us < known->report_after_us)
 		return;
-	known->report_after_us = now_us + interval_us;
+	known->report_after_us = now_us + CLIENT_REPORT_US;
 	known->cluster->served_us = now_us;
 }
 

@@ -182,6 +182,25 @@ static void a_client_returns_from_a_stranger_that_refuses_it(void)
 	fake_server_destroy(fake);
 }
 
+/* The own cluster answers just before and after the stranger. An hour later it pauses for 5 s. */
+static void a_stranger_beside_a_cluster_that_answers_begins_no_silence(void)
+{
+	struct fake_server *fake = open_used(3, 0, NULL);
+
+	fake->round_trip_us = 1000;
+	CU_ASSERT_EQUAL(set_in(fake, 1), GODWIT_OK);
+	replace(fake, 0, OTHER);
+	give_all_to(fake, 1);
+	CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
+	fake->now_us += 3600 * SECOND_US;
+	set_dead(fake, 1, true);
+	set_dead(fake, 2, true);
+	for (uint32_t i = 0; i < 5; i++)
+		CU_ASSERT_NOT_EQUAL(set_in(fake, 0), GODWIT_OK);
+	CU_ASSERT_EQUAL(fake->client->known.tag, fake->cluster_tags[1]);
+	fake_server_destroy(fake);
+}
+
 /* ---- a cluster that was created anew ---- */
 
 static struct fake_server *create_anew(uint32_t node_count, uint32_t timeout_ms, const char *name)
@@ -415,6 +434,7 @@ int main(void)
 		UNIT_TEST(an_idle_handle_follows_the_others_to_new_hosts),
 		UNIT_TEST(a_write_in_doubt_is_not_repeated_in_another_cluster),
 		UNIT_TEST(a_client_returns_from_a_stranger_that_refuses_it),
+		UNIT_TEST(a_stranger_beside_a_cluster_that_answers_begins_no_silence),
 		{ NULL, NULL },
 	};
 
