@@ -154,9 +154,11 @@ static void note_stranger(struct godwit *client, const struct client_session *se
 	}
 }
 
+/* Only a whole and present list of the nodes can show that all of them have ended. */
 static bool are_all_replaced(const struct client_known *known)
 {
-	return known->nodes.count < CLIENT_NODES_MAX &&
+	return !client_known_is_due(known) && known->nodes.count > 0 &&
+	       known->nodes.count < CLIENT_NODES_MAX &&
 	       known->strangers.replaced == (UINT64_C(1) << known->nodes.count) - 1;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A handle stays with its cluster, finds one that was created anew, and shares what it has learned. */
 #include <stdio.h>
+#include <unistd.h>
 
 #include "tests/unit/dataplane/client/fake_server.h"
 #include "tests/unit/unit.h"
@@ -412,6 +413,46 @@ static void an_idle_handle_follows_the_others_to_new_hosts(void)
 	fake_server_destroy(fake);
 }
 
+static void the_first_cluster_that_grants_a_session_is_kept(void)
+{
+	struct fake_server *fake = fake_server_create(2, 1, 8);
+	char seeds[64];
+
+	snprintf(seeds, sizeof(seeds), "127.0.0.1:%u,127.0.0.2:%u", fake->base_port,
+		 fake->base_port);
+	fake->seeds = seeds;
+	fake->cluster_tags[1] = OTHER;
+	give_all_to(fake, 0);
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, NULL), GODWIT_OK);
+	CU_ASSERT_EQUAL(fake->client->known.tag, fake->cluster_tags[0]);
+	fake_server_destroy(fake);
+}
+
+/* The idle handle knows only node 0, and another thread has the record's lock during its call. */
+static void a_handle_that_is_behind_the_record_does_not_change_the_cluster(void)
+{
+	struct fake_server *fake = fake_server_create(2, 2, 8);
+	struct godwit *idle, *busy;
+
+	give_all_to(fake, 0);
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, NULL), GODWIT_OK);
+	idle = fake_server_switch(fake, NULL);
+	give_all_to(fake, 1);
+	for (uint32_t i = 0; i < 3; i++) {
+		fake->now_us += 10 * SECOND_US;
+		CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
+	}
+	replace(fake, 0, OTHER);
+	busy = fake_server_switch(fake, idle);
+	idle->known.cluster->nodes_lock = getpid();
+	CU_ASSERT_NOT_EQUAL(set_in(fake, 0), GODWIT_OK);
+	idle->known.cluster->nodes_lock = 0;
+	CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
+	CU_ASSERT_EQUAL(requests_at(fake, 0), 0);
+	godwit_close(busy);
+	fake_server_destroy(fake);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -435,6 +476,8 @@ int main(void)
 		UNIT_TEST(a_write_in_doubt_is_not_repeated_in_another_cluster),
 		UNIT_TEST(a_client_returns_from_a_stranger_that_refuses_it),
 		UNIT_TEST(a_stranger_beside_a_cluster_that_answers_begins_no_silence),
+		UNIT_TEST(the_first_cluster_that_grants_a_session_is_kept),
+		UNIT_TEST(a_handle_that_is_behind_the_record_does_not_change_the_cluster),
 		{ NULL, NULL },
 	};
 
