@@ -6,8 +6,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "dataplane/wire/wire_codec.h"
-
 #define WAIT_US_MAX 50000u
 /* The next fetch of a ticket waits this long after a failure, or after a node refused a new ticket.
  */
@@ -23,7 +21,8 @@ bool client_login_tick(struct client_login *login, uint64_t now_us)
 		return false;
 	if (login->status != GODWIT_BUSY)
 		login->begun_us = now_us;
-	wire_put_u32(ticket.bytes, login->cluster_tag);
+	wire_put_u32(ticket.bytes + CLIENT_LOGIN_AT_TAG, login->cluster_tag);
+	wire_put_u32(ticket.bytes + CLIENT_LOGIN_AT_TAG + sizeof(uint32_t), ~login->cluster_tag);
 	login->status = login->security->fetch(login->security, &ticket);
 	if (login->status == GODWIT_BUSY) {
 		login->fetch_us = now_us + CLIENT_LOGIN_POLL_US;

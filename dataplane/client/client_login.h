@@ -6,6 +6,7 @@
 #define DATAPLANE_CLIENT_CLIENT_LOGIN_H
 
 #include "dataplane/client/godwit.h"
+#include "dataplane/wire/wire_codec.h"
 
 /* A running fetch is continued at this interval. */
 #define CLIENT_LOGIN_POLL_US 1000u
@@ -34,6 +35,17 @@ struct client_login {
 	/* A handle has room here for the sealed copies of CLIENT_SOCKET_BURST requests. */
 	uint8_t *burst;
 };
+
+/* The ticket that fetch() is to fill has the tag of the wanted cluster here, and then its complement. */
+#define CLIENT_LOGIN_AT_TAG 248u
+
+/* Returns that tag, or 0. A program that calls fetch() itself may pass a ticket with any bytes. */
+static inline uint32_t client_login_wanted_tag(const struct godwit_ticket *ticket)
+{
+	const uint8_t *at = ticket->bytes + CLIENT_LOGIN_AT_TAG;
+
+	return wire_get_u32(at) == ~wire_get_u32(at + sizeof(uint32_t)) ? wire_get_u32(at) : 0;
+}
 
 /* Starts or continues a fetch if one is due. Returns whether there is a new ticket. */
 bool client_login_tick(struct client_login *login, uint64_t now_us);

@@ -175,8 +175,8 @@ struct godwit_ticket {
 struct godwit_security {
 	/* Gets a new ticket over HTTPS. GODWIT_BUSY: it is under way, and is called again within milliseconds. GODWIT_DENIED: the login was
 	 * refused, or the node is not trusted. Any other failure means that no node was reached.
-	 * At the call, the first four of the ticket's 'bytes' have the tag of the client's cluster (see HELLO_REPLY), or zeros if that is
-	 * not known. A ticket from another cluster is of no use.
+	 * At the call, the last eight of the ticket's 'bytes' have the tag of the client's cluster (see HELLO_REPLY), or 0 if that is
+	 * not known, and then its complement. A ticket from another cluster is of no use.
 	 */
 	enum godwit_status (*fetch)(struct godwit_security *security, struct godwit_ticket *ticket);
 

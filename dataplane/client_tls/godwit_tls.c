@@ -16,10 +16,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "dataplane/client/client_login.h"
 #include "dataplane/client_tls/tls_exit.h"
 #include "dataplane/client_tls/tls_key.h"
 #include "dataplane/crypto/crypto_client_access.h"
-#include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_node_address.h"
 #include "dataplane/wire/wire_text_value.h"
@@ -566,7 +566,7 @@ static enum godwit_status fetch(struct godwit_security *security, struct godwit_
 		return GODWIT_NO_SERVER;
 	end_inherited_fetch(login);
 	login->is_fetching = true;
-	login->cluster_tag = wire_get_u32(ticket->bytes);
+	login->cluster_tag = client_login_wanted_tag(ticket);
 	status = advance_all(login, ticket);
 	tell_error(login);
 	login->is_fetching = false;

@@ -2,6 +2,7 @@
 """The Python package as the user "shop" of test_tickets.sh: sealed_client.py FOLDER [replay | crowd]."""
 import asyncio
 import concurrent.futures
+import ctypes
 import os
 import pathlib
 import select
@@ -76,7 +77,21 @@ def crowd():
     assert connections() - before == 1, connections() - before
 
 
+def fetch_into_a_used_ticket():
+    """A program with a godwit_security of its own may call fetch() with its last ticket, or with any other bytes."""
+    tls, security = godwit.native.load_tls(), ctypes.c_void_p()
+    assert tls.godwit_tls_create(ctypes.byref(security), ctypes.byref(login(admin="127.0.0.1:7781").encode())) == 0
+    fetch = ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_void_p, ctypes.c_void_p).from_address(security.value)
+    ticket = ctypes.create_string_buffer(b"\xa5" * 512)
+    for _ in range(2):
+        while (status := fetch(security, ticket)) == godwit.native.Status.BUSY:
+            time.sleep(0.001)
+        assert status == 0, tls.godwit_tls_error(security)
+    tls.godwit_tls_destroy(security)
+
+
 def main():
+    fetch_into_a_used_ticket()
     assert SECRET not in repr(login())
     assert is_denied(lambda: godwit.Client("127.0.0.1", connect_timeout=20, login=login(secret="wrong")))
     # One after the other, the hanging nodes would take 15 seconds.

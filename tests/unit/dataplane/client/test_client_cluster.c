@@ -18,7 +18,7 @@ static uint32_t fetch_count, polls_left, asked_tag;
 static enum godwit_status fetch(struct godwit_security *security, struct godwit_ticket *ticket)
 {
 	(void)security;
-	asked_tag = wire_get_u32(ticket->bytes);
+	asked_tag = client_login_wanted_tag(ticket);
 	if (polls_left > 0 && polls_left-- > 0)
 		return GODWIT_BUSY;
 	*ticket = (struct godwit_ticket){ .lifetime_s = 30, .size = sizeof(ticket->bytes) };
