@@ -2,6 +2,7 @@
 /* Counts the threads that are in OpenSSL. This is the library's only global state. */
 #include "dataplane/client_tls/tls_exit.h"
 
+#include <dlfcn.h>
 #include <openssl/crypto.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -59,8 +60,20 @@ static void forget_threads(void)
 		counters[i].threads = 0;
 }
 
+/* Keeps dlclose() from unloading this code, which OpenSSL still calls at the exit. A linker's flag
+ * would not do that for a plug-in that has the static library.
+ */
+static void stay_loaded(void)
+{
+	Dl_info self;
+
+	if (dladdr(counters, &self))
+		dlopen(self.dli_fname, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE);
+}
+
 static void register_handlers(void)
 {
+	stay_loaded();
 	OPENSSL_atexit(await_threads);
 	pthread_atfork(NULL, NULL, forget_threads);
 }

@@ -4,6 +4,7 @@
 import os
 import pathlib
 import subprocess
+import sys
 import tempfile
 import unittest
 from unittest import mock
@@ -50,6 +51,16 @@ class Native(unittest.TestCase):
         result = native.Result(status=3, value=1 << 40, value_size=5, version=2**64 - 1, number=-7, ttl_ms=2**63)
         self.assertEqual(native.RESULT.unpack(result), (3, 1 << 40, 5, 2**64 - 1, -7, 2**63))
         self.assertEqual(native.COMPLETION.unpack(native.Completion(2**63, result)), (2**63, 3, 1 << 40, 5))
+
+    def test_a_program_that_has_unloaded_the_login_library_exits_normally(self):
+        program = """if True:
+            import _ctypes, ctypes, unit, godwit
+            tls, security = godwit.native.load_tls(), ctypes.c_void_p()
+            assert tls.godwit_tls_create(ctypes.byref(security), ctypes.byref(godwit.Login("127.0.0.1", secret="unused").encode())) == 0
+            tls.godwit_tls_destroy(security)
+            _ctypes.dlclose(tls._handle)"""
+        subprocess.run([sys.executable, "-Bc", program], cwd=pathlib.Path(unit.__file__).parent, check=True,
+                       env={**os.environ, "GODWIT_LIBRARY": os.path.abspath(native.library_path())})
 
     def test_a_library_that_cannot_be_loaded_is_an_import_error_that_says_what_to_do(self):
         for file, reason in (("/nowhere/libgodwit.so", "cannot open shared object file"), ("libc.so.6", "undefined symbol")):
