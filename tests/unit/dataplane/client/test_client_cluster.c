@@ -262,6 +262,38 @@ static void threads_share_a_login_and_its_error(void)
 	close(fds[1]);
 }
 
+static uint64_t read_clock(void *now_us)
+{
+	return *(uint64_t *)now_us;
+}
+
+static void advance_clock(void *now_us, int fd, uint64_t timeout_us)
+{
+	(void)fd;
+	*(uint64_t *)now_us += timeout_us;
+}
+
+/* An earlier handle's login was refused, and the cause has been removed since. No node answers. */
+static void an_open_awaits_the_login_that_follows_a_refused_one(void)
+{
+	struct godwit_security security = { .fetch = fetch };
+	uint64_t now_us = SECOND_US;
+	const struct client_world world = { &now_us, read_clock, read_clock, advance_clock, NULL };
+	char server[32];
+	const int fd = hold_port(SOCK_DGRAM, server, sizeof(server));
+	struct godwit_cluster *cluster;
+	struct godwit *client;
+
+	CU_ASSERT_EQUAL_FATAL(godwit_cluster_create(&cluster, server, &security), GODWIT_OK);
+	cluster->login.status = cluster->login.result = GODWIT_DENIED;
+	fetch_count = 0;
+	polls_left = 3;
+	CU_ASSERT_EQUAL(client_open_in(&client, cluster, NULL, &world), GODWIT_NO_SERVER);
+	CU_ASSERT_EQUAL(fetch_count, 1);
+	godwit_cluster_release(cluster);
+	close(fd);
+}
+
 static void *derive_keys(void *opaque)
 {
 	struct godwit_security *security = opaque;
@@ -315,6 +347,7 @@ int main(void)
 		UNIT_TEST(a_child_takes_the_locks_of_its_parents_threads),
 		UNIT_TEST(threads_see_whole_lists_and_tickets),
 		UNIT_TEST(threads_share_a_login_and_its_error),
+		UNIT_TEST(an_open_awaits_the_login_that_follows_a_refused_one),
 		{ NULL, NULL },
 	};
 
