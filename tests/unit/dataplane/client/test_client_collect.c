@@ -94,6 +94,38 @@ static void cancelling_tells_which_writes_were_sent(void)
 	fake_server_destroy(fake);
 }
 
+static bool swallow_parts(struct fake_server *fake, struct fake_port *port,
+			  const struct wire_header *header, const uint8_t *bytes, size_t size)
+{
+	(void)fake, (void)port, (void)header, (void)size;
+	return bytes[WIRE_HEADER_SIZE] == WIRE_GET_PART;
+}
+
+/* The touch of a large value is done, and its read is not. Another write is already known to be in doubt. */
+static void cancelling_does_not_call_an_executed_write_unsent(void)
+{
+	static const struct godwit_operation touch = { .opcode = GODWIT_OP_GET_AND_TOUCH,
+						       .key = "a",
+						       .key_size = 1 };
+	struct fake_server *fake = open_with(0);
+	struct godwit *client = fake->client;
+	struct godwit_completion done[2];
+
+	fake->intercept = swallow_parts;
+	CU_ASSERT_EQUAL_FATAL(godwit_enqueue(client, &touch, 1, 0, NULL), 1);
+	client_transfer_touch_first(TAILQ_FIRST(&client->live));
+	while (fake->intercepted == 0 && godwit_pending(client))
+		client_wait(client, CLIENT_FOREVER);
+	CU_ASSERT_EQUAL_FATAL(godwit_enqueue(client, &touch, 1, 1, NULL), 1);
+	client_complete_later(client, TAILQ_LAST(&client->live, client_operation_list),
+			      GODWIT_UNKNOWN);
+	godwit_cancel(client);
+	CU_ASSERT_EQUAL_FATAL(godwit_collect(client, done, 2), 2);
+	CU_ASSERT_EQUAL(done[0].result.status, GODWIT_UNKNOWN);
+	CU_ASSERT_EQUAL(done[1].result.status, GODWIT_UNKNOWN);
+	fake_server_destroy(fake);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -101,6 +133,7 @@ int main(void)
 		UNIT_TEST(the_first_refusal_ends_a_batch),
 		UNIT_TEST(results_count_as_pending_until_they_are_collected),
 		UNIT_TEST(cancelling_tells_which_writes_were_sent),
+		UNIT_TEST(cancelling_does_not_call_an_executed_write_unsent),
 		{ NULL, NULL },
 	};
 
