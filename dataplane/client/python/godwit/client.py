@@ -204,8 +204,10 @@ class Client:
             return None
 
     def _take(self) -> Handle:
-        if handle := self._pop():
-            return handle
-        if cluster := self._cluster:
+        """The garbage collector may have closed the handles and the cluster before it calls a __del__() that uses the client."""
+        while handle := self._pop():
+            if handle.pointer:
+                return handle
+        if (cluster := self._cluster) and cluster.pointer:
             return Handle(cluster, self._settings)
         raise GodwitError("the client is closed")

@@ -70,6 +70,7 @@ class Cluster:
         self.pointer = ctypes.c_void_p()
         self.security = ctypes.c_void_p()
         self.handles: set[int] = set()
+        self.is_dropped = False
         self.servers = servers if isinstance(servers, str) else ",".join(servers)
         if login:
             check_type(isinstance(login, Login), "login is a godwit.Login", login)
@@ -81,12 +82,17 @@ class Cluster:
             raise error_of(status, f"connect to {self.servers}")
 
     def __del__(self) -> None:
-        """The garbage collector may come here before it comes to the handles, which need the login to close."""
-        while self.handles:
-            LIBRARY.godwit_close(self.handles.pop())
-        LIBRARY.godwit_cluster_release(self.pointer)
-        if self.security:
-            self.tls.godwit_tls_destroy(self.security)
+        """The garbage collector may come here before it comes to the handles, or to an object whose __del__() still uses them."""
+        self.is_dropped = True
+        self.free_if_unused()
+
+    def free_if_unused(self) -> None:
+        if self.handles or not self.is_dropped:
+            return
+        pointer, security, self.pointer, self.security = self.pointer, self.security, ctypes.c_void_p(), ctypes.c_void_p()
+        LIBRARY.godwit_cluster_release(pointer)
+        if security:
+            self.tls.godwit_tls_destroy(security)
 
     def check_login(self, status: int, what: str) -> None:
         """Raises the error for 'what' if a failed login may be the cause of 'status'."""
@@ -124,9 +130,10 @@ class Handle:
     def close(self) -> None:
         """Ends the sessions. In a child process they are the parent's: there only the copy of the socket is closed."""
         pointer, self.pointer = self.pointer, None
-        if pointer is not None and pointer in self.cluster.handles:
+        if pointer is not None:
             self.cluster.handles.remove(pointer)
             LIBRARY.godwit_close(pointer)
+            self.cluster.free_if_unused()
             del self.cluster
 
     __del__ = close

@@ -4,6 +4,7 @@
 import asyncio
 import gc
 import inspect
+import itertools
 import os
 import socket
 import sys
@@ -85,6 +86,18 @@ class Clients(unittest.TestCase):
         del client
         gc.collect()
         self.assertEqual(os.listdir("/proc/self/fd"), before)
+
+    def test_the_garbage_collector_may_finalize_the_parts_of_a_client_in_any_order(self):
+        for order in itertools.permutations(range(2)):
+            client = godwit.Client(self.address, timeout=0.001, connect_timeout=0)
+            parts = client._cluster, client._idle[0]
+            parts[order[0]].__del__()
+            with self.assertRaises(godwit.UnavailableError):
+                client.get("k")
+            for part in parts[order[1]], *client._idle:
+                part.__del__()
+            with self.assertRaisesRegex(godwit.GodwitError, "the client is closed"):
+                client.get("k")
 
 
 class AsyncClients(unittest.TestCase):
