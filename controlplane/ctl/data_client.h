@@ -25,6 +25,9 @@ enum ctl_exit data_client_open_cluster(struct ctl *ctl, struct godwit **client);
 /* The same for one that fills the network. It waits longer before it repeats a datagram, and for large values as long as parts arrive. */
 enum ctl_exit data_client_open_bulk(struct ctl *ctl, struct godwit **client);
 
+/* Prints a line to ctl->err if a node of another cluster or a failed login may be the cause of 'status'. */
+void data_client_explain(struct ctl *ctl, const struct godwit *client, enum godwit_status status);
+
 /* When the command has closed its clients. */
 void data_client_forget_login(struct ctl *ctl);
 

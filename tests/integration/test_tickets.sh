@@ -121,6 +121,28 @@ test_python_renews_tickets_forks_and_outlives_a_restart() {
 	node_stop a
 }
 
+# The node comes back without its HTTPS address, and refuses the old ticket.
+test_an_import_names_a_login_that_has_failed() {
+	lone_node
+	as admin set shop:1 apples >/dev/null
+	as admin export >"$WORK/items" 2>"$WORK/output"
+	local before
+	before=$(counter a hellos_granted)
+	mkfifo "$WORK/input"
+	as admin --timeout 1s import <"$WORK/input" >"$WORK/import" 2>&1 &
+	local import=$!
+	exec 9>"$WORK/input"
+	has_session() { [ "$(counter a hellos_granted)" -gt "$before" ]; }
+	wait_until 20 has_session
+	node_stop a
+	node_start a --set data.port.kind=socket --set data.workers=2 "${SECURE[@]}" --set admin.tls_listen=0.0.0.0:7782 9>&-
+	cat "$WORK/items" >&9
+	exec 9>&-
+	! wait $import || fail "imported without a login"
+	expect_match "message" "$(cat "$WORK/import")" 'the login has failed: no ticket from 127.0.0.1:7781'
+	node_stop a
+}
+
 test_256_python_threads_share_one_login() {
 	skip_when_sanitized
 	lone_node

@@ -249,6 +249,7 @@ enum ctl_exit transfer_complain(const struct transfer *transfer, const char *whe
 	printable_write(key, key_size, "", err);
 	fprintf(err, ": %s%s\n", godwit_status_text(transfer->status),
 		advice_for(transfer->status, key_size));
+	data_client_explain(transfer->ctl, transfer->client, transfer->status);
 	funlockfile(err);
 	return CTL_ERROR;
 }

@@ -166,6 +166,7 @@ static enum ctl_exit execute(struct ctl *ctl, const struct godwit_operation *ope
 		godwit_execute(client, &timed, 1, &result);
 	}
 	code = item_view_result(ctl, operation, &result, arguments->is_raw);
+	data_client_explain(ctl, client, result.status);
 	/* Scripts delete single keys all the time, so only a person at a terminal is told. */
 	if (code == CTL_OK && operation->opcode == GODWIT_OP_DELETE && isatty(fileno(ctl->out)))
 		command_fail(ctl, code, "the key was in the cluster at %s", ctl->server);
@@ -245,6 +246,7 @@ static enum ctl_exit run_flush(struct ctl *ctl, int argc, char **argv)
 	command_fail(ctl, CTL_OK, "deleting all items of the cluster at %s%s%s", ctl->server,
 		     delay_ms ? " after " : "", delay_ms ? argv[1] : "");
 	status = godwit_remove_all(client, delay_ms);
+	data_client_explain(ctl, client, status);
 	godwit_close(client);
 	if (status == GODWIT_OK)
 		return CTL_OK;

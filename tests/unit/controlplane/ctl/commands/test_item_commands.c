@@ -306,6 +306,27 @@ static void ping_and_info_tell_of_the_data_port(void)
 	fixture_fini(&f);
 }
 
+/* The map names a second node, at whose address another cluster answers. */
+static void a_timeout_names_a_stranger(void)
+{
+	static const char *const lines[][3] = { { "get", "k" }, { "flush" } };
+	struct fixture f = { .fake = fake_server_create(2, 1, 1) };
+	char expected[64];
+
+	snprintf(f.server, sizeof(f.server), "127.0.0.1:%u", f.fake->base_port);
+	snprintf(expected, sizeof(expected), "127.0.0.2:%u belongs to another cluster",
+		 f.fake->base_port);
+	f.fake->owners[0] = 1;
+	f.fake->cluster_tags[1] = wire_cluster_tag(2);
+	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+		run_words(&f, CTL_WORDS("--timeout", "1s", lines[i][0], lines[i][1]));
+		CU_ASSERT_NOT_EQUAL(f.run.code, CTL_OK);
+		CU_ASSERT_PTR_NOT_NULL(strstr(f.run.err, expected));
+		ctl_run_fini(&f.run);
+	}
+	fixture_fini(&f);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -318,6 +339,7 @@ int main(void)
 		UNIT_TEST(addresses_that_are_none_are_wrong_usage),
 		UNIT_TEST(the_first_word_too_many_is_named),
 		UNIT_TEST(ping_and_info_tell_of_the_data_port),
+		UNIT_TEST(a_timeout_names_a_stranger),
 		{ NULL, NULL },
 	};
 
