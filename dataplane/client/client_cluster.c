@@ -4,7 +4,11 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
+
+/* A handle that leaves the fetch of a ticket to another looks at it at least this often. */
+#define PAUSE_US_MAX 128000u
 
 enum godwit_status client_cluster_create(struct godwit_cluster **created, const char *seeds,
 					 struct godwit_security *security,
@@ -140,21 +144,32 @@ bool client_cluster_exchange(struct godwit_cluster *cluster, const struct client
 
 /* ---- the ticket ---- */
 
+/* Doubles the pause of a handle while another continues the fetch. Hundreds of threads that woke each
+ * millisecond would take the CPU from the one that logs in.
+ */
+static void stand_back(struct client_login *login, uint32_t last_pause_us, uint64_t now_us)
+{
+	login->pause_us = MIN(MAX(2 * last_pause_us, CLIENT_LOGIN_POLL_US), PAUSE_US_MAX);
+	login->fetch_us = now_us + login->pause_us;
+}
+
 bool client_cluster_log_in(struct godwit_cluster *cluster, struct client_login *login,
 			   uint64_t now_us)
 {
 	struct client_login *shared = &cluster->login;
+	const uint32_t pause_us = login->pause_us;
 	uint8_t *burst = login->burst;
-	bool is_new;
+	bool is_new, is_of_another;
 
 	if (!try_lock(&cluster->login_lock)) {
-		login->fetch_us = now_us + CLIENT_LOGIN_POLL_US;
+		stand_back(login, pause_us, now_us);
 		return false;
 	}
 	/* A handle that comes with the newest ticket wants a newer one. */
 	if (shared->status == GODWIT_OK && (atomic_exchange(&cluster->has_new_node, false) ||
 					    login->fetched_us == shared->fetched_us))
 		client_login_doubt(shared);
+	is_of_another = shared->status == GODWIT_BUSY && now_us < shared->fetch_us;
 	shared->cluster_tag = cluster->tag;
 	client_login_tick(shared, now_us);
 	/* A node may have joined while that fetch was under way. */
@@ -165,5 +180,7 @@ bool client_cluster_log_in(struct godwit_cluster *cluster, struct client_login *
 	*login = *shared;
 	login->burst = burst;
 	cluster->login_lock = 0;
+	if (is_of_another)
+		stand_back(login, pause_us, now_us);
 	return is_new;
 }

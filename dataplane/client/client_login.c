@@ -52,5 +52,6 @@ void client_login_doubt(struct client_login *login)
 
 bool client_login_is_worth_waiting(const struct client_login *login, uint64_t now_us)
 {
-	return login->status == GODWIT_BUSY && now_us < login->begun_us + WAIT_US_MAX;
+	return login->status == GODWIT_BUSY && login->pause_us == 0 &&
+	       now_us < login->begun_us + WAIT_US_MAX;
 }

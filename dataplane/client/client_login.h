@@ -32,6 +32,8 @@ struct client_login {
 	enum godwit_status result;
 	/* Tickets are to come from the cluster with this tag. With 0, any cluster will do. */
 	uint32_t cluster_tag;
+	/* A handle that leaves the fetch to another looks again after this time. Otherwise it is 0. */
+	uint32_t pause_us;
 	/* A handle has room here for the sealed copies of CLIENT_SOCKET_BURST requests. */
 	uint8_t *burst;
 };
@@ -56,7 +58,8 @@ bool client_login_tick(struct client_login *login, uint64_t now_us);
 void client_login_doubt(struct client_login *login);
 
 /* Returns whether a blocking call should wait for the running fetch of a ticket before it returns.
- * A program that calls seldom would otherwise never finish a fetch.
+ * A program that calls seldom would otherwise never finish a fetch. Of several handles, only the one
+ * that continues the fetch waits.
  */
 bool client_login_is_worth_waiting(const struct client_login *login, uint64_t now_us);
 

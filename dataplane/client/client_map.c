@@ -25,6 +25,8 @@
 /* A port to which the map has no route counts as a former one when it has not been used for so long. */
 #define FORMER_US 5000000u
 #define SILENT_MAX 128u
+/* A handle without a map that has greeted all addresses looks for others after so many intervals. */
+#define GREETED_INTERVALS 8u
 
 void client_map_fini(struct client_map *map)
 {
@@ -283,6 +285,19 @@ static void leave_former_nodes(struct godwit *client)
 				client_map_leave_if_unused(client, at);
 }
 
+/* Returns the time until the next search for somebody to ask. Handshakes repeat themselves, and the first grant ends the pause.
+ * Hundreds of new handles would otherwise take the CPU that their handshakes need.
+ */
+static uint64_t search_pause_us(const struct godwit *client)
+{
+	const bool only_waits = client->map.partition_count == 0 &&
+				client->seeds.address_count > 0 &&
+				client->greeted >= client->seeds.address_count &&
+				client->greeted >= client->known.nodes.count;
+
+	return client->retry_interval_us * (only_waits ? GREETED_INTERVALS : 1);
+}
+
 static void ask_anybody(struct godwit *client, struct client_session *failed)
 {
 	struct client_map_fetch *fetch = &client->fetch;
@@ -304,7 +319,7 @@ static void ask_anybody(struct godwit *client, struct client_session *failed)
 	if (fetch->via)
 		ask(client);
 	else
-		fetch->not_before_us = client->now_us + client->retry_interval_us;
+		fetch->not_before_us = client->now_us + search_pause_us(client);
 }
 
 void client_map_tick(struct godwit *client)

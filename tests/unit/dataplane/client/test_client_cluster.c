@@ -141,6 +141,30 @@ static void a_new_node_brings_a_new_ticket_and_a_restart_does_not(void)
 	godwit_cluster_release(cluster);
 }
 
+/* The login takes a second. One handle has to continue it each millisecond. */
+static void handles_that_await_the_login_of_another_seldom_wake(void)
+{
+	static struct client_login logins[256];
+	const uint32_t count = sizeof(logins) / sizeof(logins[0]);
+	struct godwit_cluster *cluster = create();
+	uint32_t wakes = 0, served = 0, waiting = 0;
+
+	polls_left = 1000;
+	for (uint32_t ms = 0; ms < 1130; ms++) {
+		const uint64_t now_us = SECOND_US + ms * UINT64_C(1000);
+
+		for (uint32_t i = 0; i < count; i++) {
+			wakes += now_us >= logins[i].fetch_us;
+			served += log_in(cluster, &logins[i], now_us);
+			waiting += ms == 10 && client_login_is_worth_waiting(&logins[i], now_us);
+		}
+	}
+	CU_ASSERT(served == count && fetch_count == 1);
+	CU_ASSERT(wakes < 1000 + 20 * count);
+	CU_ASSERT_EQUAL(waiting, 1);
+	godwit_cluster_release(cluster);
+}
+
 static void a_child_takes_the_locks_of_its_parents_threads(void)
 {
 	struct godwit_cluster *cluster = create();
@@ -294,6 +318,31 @@ static void an_open_awaits_the_login_that_follows_a_refused_one(void)
 	close(fd);
 }
 
+/* Another thread is in fetch() for the whole call. The handle still looks often enough for its time-out. */
+static void a_handle_sleeps_while_another_fetches_the_first_ticket(void)
+{
+	struct godwit_security security = { .fetch = fetch };
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
+	uint64_t now_us = SECOND_US;
+	const struct client_world world = { &now_us, read_clock, read_clock, advance_clock, NULL };
+	char server[32];
+	const int fd = hold_port(SOCK_DGRAM, server, sizeof(server));
+	struct godwit_cluster *cluster;
+	struct godwit *client;
+
+	options.no_wait = true;
+	options.timeout_ms = 400;
+	CU_ASSERT_EQUAL_FATAL(godwit_cluster_create(&cluster, server, &security), GODWIT_OK);
+	cluster->login_lock = getpid();
+	CU_ASSERT_EQUAL_FATAL(client_open_in(&client, cluster, &options, &world), GODWIT_OK);
+	CU_ASSERT_EQUAL(godwit_get(client, "k", 1, NULL), GODWIT_NO_SERVER);
+	client_wait(client, CLIENT_FOREVER);
+	CU_ASSERT_EQUAL(godwit_timeout_ms(client), 50);
+	godwit_close(client);
+	godwit_cluster_release(cluster);
+	close(fd);
+}
+
 static void *derive_keys(void *opaque)
 {
 	struct godwit_security *security = opaque;
@@ -348,6 +397,8 @@ int main(void)
 		UNIT_TEST(threads_see_whole_lists_and_tickets),
 		UNIT_TEST(threads_share_a_login_and_its_error),
 		UNIT_TEST(an_open_awaits_the_login_that_follows_a_refused_one),
+		UNIT_TEST(handles_that_await_the_login_of_another_seldom_wake),
+		UNIT_TEST(a_handle_sleeps_while_another_fetches_the_first_ticket),
 		{ NULL, NULL },
 	};
 

@@ -453,6 +453,24 @@ static void a_handle_that_is_behind_the_record_does_not_change_the_cluster(void)
 	fake_server_destroy(fake);
 }
 
+static void a_new_handle_seldom_wakes_while_its_handshake_is_slow(void)
+{
+	struct fake_server *fake = fake_server_create(1, 1, 8);
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
+	const uint64_t start_us = fake->now_us;
+	uint32_t wakes = 0;
+
+	options.no_wait = true;
+	options.timeout_ms = 5000;
+	fake->round_trip_us = 400000;
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, &options), GODWIT_OK);
+	for (; !fake->client->fetch.via && wakes < 100; wakes++)
+		client_wait(fake->client, CLIENT_FOREVER);
+	CU_ASSERT(wakes < 35);
+	CU_ASSERT_EQUAL(fake->now_us - start_us, 2 * fake->round_trip_us);
+	fake_server_destroy(fake);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -478,6 +496,7 @@ int main(void)
 		UNIT_TEST(a_stranger_beside_a_cluster_that_answers_begins_no_silence),
 		UNIT_TEST(the_first_cluster_that_grants_a_session_is_kept),
 		UNIT_TEST(a_handle_that_is_behind_the_record_does_not_change_the_cluster),
+		UNIT_TEST(a_new_handle_seldom_wakes_while_its_handshake_is_slow),
 		{ NULL, NULL },
 	};
 
