@@ -85,6 +85,7 @@ struct godwit {
 	struct client_transfer_list transfers; /* in the order of their turns */
 	/* These transfers have waited until they were late. The newest comes first. */
 	struct client_transfer_list late_transfers;
+	struct client_transfer_list active_transfers;
 	struct client_duration transfer_duration;
 	struct client_excess excess;
 	struct client_guess guess;
@@ -104,6 +105,7 @@ struct godwit {
 	bool has_long_batches;
 	bool saw_foreign_version;
 	bool is_refused; /* the last handshake that has ended was refused */
+	uint64_t refused_ticket_us; /* The first ticket that was refused in a row was fetched then. */
 	bool has_copies; /* a node has said so: a partition without an owner may soon have one */
 	struct godwit_stats stats;
 	uint32_t spare_count;

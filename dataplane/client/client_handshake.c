@@ -219,6 +219,8 @@ bool client_session_on_hello_reply(struct godwit *client, struct client_session 
 		return is_trusted && is_proving && is_sane_grant(header, &reply) &&
 		       open_session(client, session, header, &reply);
 	if (reply.stage == WIRE_HELLO_REFUSED && is_proving) {
+		if (!client->is_refused)
+			client->refused_ticket_us = session->ticket_us;
 		client->is_refused = true;
 		client_login_doubt(&client->login);
 		return true;

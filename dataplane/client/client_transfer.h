@@ -27,9 +27,14 @@
  * client_transfer_follow_progress(), at most this many run at once.
  */
 #define CLIENT_TRANSFERS_FEW 4u
+/* More than a few transfers run only while their values have fewer bytes than this together. Many
+ * large ones would share a narrow link, and all expire shortly before their end.
+ */
+#define CLIENT_TRANSFER_BYTES_MAX 4000000u
 
 struct client_transfer {
 	TAILQ_ENTRY(client_transfer) link;
+	TAILQ_ENTRY(client_transfer) active_link;
 	/* This is the caller's operation. */
 	struct client_operation *operation;
 	/* This is the caller's operation as it was submitted, with the whole value. */
@@ -118,6 +123,9 @@ void client_transfer_slow_down(struct godwit *client, struct client_transfer *tr
  */
 void client_transfer_fail(struct godwit *client, struct client_operation *part,
 			  enum godwit_status status);
+
+/* Starts the waiting transfers for which there is room, also because a node has become silent. */
+void client_transfer_tick(struct godwit *client);
 
 /* Frees the transfer of an operation that has ended, and starts transfers that wait. */
 void client_transfer_end(struct godwit *client, struct client_operation *operation);

@@ -225,6 +225,50 @@ static void an_overload_of_large_values_costs_only_the_excess(void)
 	end();
 }
 
+/* Submits values of 1 MB for both nodes, whose common link carries five of them in a time-out. */
+static void submit_megabytes(uint32_t each)
+{
+	static const uint8_t megabyte[1000000];
+
+	for (uint32_t i = 0; i < 2 * each; i++) {
+		char key[16];
+		const struct godwit_operation set = {
+			.opcode = GODWIT_OP_SET,
+			.key = key,
+			.key_size = fake_server_key_in(scene.fake, i / each != partition(), 0, key),
+			.value = megabyte,
+			.value_size = sizeof(megabyte),
+		};
+		struct client_session *to = client_session_lookup(
+			scene.fake->client, scene.fake->ports[i / each].address);
+
+		if (i % each == 0)
+			CU_ASSERT_EQUAL(godwit_exists(scene.fake->client, key, set.key_size, NULL),
+					GODWIT_NOT_FOUND);
+		to->large_value_size_max = sizeof(megabyte);
+		CU_ASSERT_EQUAL(godwit_submit(scene.fake->client, &set, count, NULL), GODWIT_OK);
+		scene.submitted++;
+	}
+}
+
+static void a_burst_of_large_values_does_not_share_a_link_until_all_expire(void)
+{
+	begin(1000, 230, 0);
+	submit_megabytes(10);
+	end();
+	CU_ASSERT(scene.good >= 4);
+}
+
+static void large_values_for_a_silent_node_hold_no_others_up(void)
+{
+	begin(1000, 100, 0);
+	submit_megabytes(4);
+	scene.fake->ports[0].is_dead = true;
+	pass(900 * MS);
+	CU_ASSERT_EQUAL(scene.good, 4);
+	end();
+}
+
 static void take_large(void *context, const struct godwit_result *result)
 {
 	*(enum godwit_status *)context = result->status;
@@ -413,6 +457,8 @@ int main(void)
 		UNIT_TEST(an_overload_under_a_short_time_out_costs_only_the_excess),
 		UNIT_TEST(a_move_that_ends_an_overload_leaves_no_write_in_doubt),
 		UNIT_TEST(an_overload_of_large_values_costs_only_the_excess),
+		UNIT_TEST(a_burst_of_large_values_does_not_share_a_link_until_all_expire),
+		UNIT_TEST(large_values_for_a_silent_node_hold_no_others_up),
 		UNIT_TEST(parts_pass_the_queue_of_an_overload),
 		UNIT_TEST(a_batch_that_just_fits_is_sent_whole_and_in_order),
 		UNIT_TEST(a_batch_that_does_not_fit_leaves_no_write_in_doubt),
