@@ -135,13 +135,12 @@ static void note_stranger(struct godwit *client, const struct client_session *se
 
 	if (known->cluster->served_us >= strangers->first_us)
 		*strangers = (struct client_strangers){ .first_us = client->now_us };
-	/* Silence begins only when the own cluster is being asked, and its answer would be reported. */
-	if (strangers->silent_us == 0 && client->fetch.is_wanted &&
-	    client->now_us >= known->cluster->served_us + CLIENT_REPORT_US)
-		strangers->silent_us = client->now_us;
+	/* Silence counts only while the own cluster is being asked, and its answer would be reported. */
 	if (strangers->last_us == 0 || client->now_us > strangers->last_us + pause_us ||
 	    !client->fetch.is_wanted)
 		strangers->asking_us = client->now_us;
+	else if (strangers->last_us >= known->cluster->served_us + CLIENT_REPORT_US)
+		strangers->silent_us += client->now_us - strangers->last_us;
 	strangers->last_us = client->now_us;
 	strangers->address = first;
 	for (uint32_t i = 0; i < known->nodes.count; i++) {
@@ -171,8 +170,7 @@ static bool is_silent_enough(const struct godwit *client, const struct wire_hell
 	const uint64_t silence_us =
 		is_younger || client->seeds.has_names ? SILENCE_US : RIVAL_SILENCE_US;
 
-	return known->strangers.silent_us != 0 &&
-	       client->now_us >= known->strangers.silent_us + silence_us &&
+	return known->strangers.silent_us >= silence_us &&
 	       client->now_us >=
 		       known->strangers.asking_us + MIN(SILENCE_US, client->timeout_us / 2);
 }

@@ -16,7 +16,7 @@
 struct client_strangers {
 	uint64_t first_us;
 	uint64_t last_us;
-	/* The own cluster's silence counts from this time. It is 0 if that has not begun. */
+	/* The handle has asked its own cluster in vain for this long. Time between calls does not count. */
 	uint64_t silent_us;
 	/* The handle has asked its own cluster without a pause since this time. */
 	uint64_t asking_us;

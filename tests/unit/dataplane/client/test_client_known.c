@@ -5,6 +5,7 @@
 
 #include "tests/unit/dataplane/client/fake_server.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/unit_login.h"
 
 #define PARTITIONS 6u
 #define SECOND_US UINT64_C(1000000)
@@ -143,9 +144,24 @@ static void an_idle_hour_is_no_silence(void)
 	set_dead(fake, 1, true);
 	set_dead(fake, 2, true);
 	CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_NO_SERVER);
+	fake->client->known.strangers.silent_us = 10 * SECOND_US;
 	start_us = fake->now_us += 3600 * SECOND_US;
 	CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
 	CU_ASSERT(fake->now_us >= start_us + 200000);
+	fake_server_destroy(fake);
+}
+
+static void two_short_outages_do_not_add_up_with_the_time_between(void)
+{
+	struct fake_server *fake = open_used(3, 0, NULL);
+
+	replace(fake, 0, OTHER);
+	set_dead(fake, 1, true);
+	set_dead(fake, 2, true);
+	for (uint32_t i = 0; i < 4; i++) {
+		CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_NO_SERVER);
+		fake->now_us += 12 * SECOND_US;
+	}
 	fake_server_destroy(fake);
 }
 
@@ -269,7 +285,7 @@ static void short_and_rare_calls_find_a_new_cluster(void)
 
 	set_dead(fake, 2, true);
 	give_all_to(fake, 0);
-	CU_ASSERT(write_until_done(fake, 0, 60 * SECOND_US) < 200 * SECOND_US);
+	CU_ASSERT(write_until_done(fake, 0, 60 * SECOND_US) < 20 * 60 * SECOND_US);
 	fake_server_destroy(fake);
 }
 
@@ -471,6 +487,43 @@ static void a_new_handle_seldom_wakes_while_its_handshake_is_slow(void)
 	fake_server_destroy(fake);
 }
 
+/* ---- tickets ---- */
+
+static uint32_t tickets_left;
+
+static enum godwit_status fetch_until_none_is_left(struct godwit_security *security,
+						   struct godwit_ticket *ticket)
+{
+	(void)security;
+	if (tickets_left == 0)
+		return GODWIT_BUSY;
+	tickets_left--;
+	*ticket = (struct godwit_ticket){ .lifetime_s = 3600, .size = 100 };
+	return GODWIT_OK;
+}
+
+/* A restarted node refuses the old ticket, and the next login may be slow. */
+static void a_user_is_denied_only_when_a_second_ticket_is_refused(void)
+{
+	for (uint32_t tickets = 1; tickets <= 2; tickets++) {
+		struct fake_server *fake = open_used(1, 0, NULL);
+		const struct client_world world = fake->client->world;
+		struct godwit *first = fake->client;
+		char seed[32];
+
+		unit_security()->fetch = fetch_until_none_is_left;
+		snprintf(seed, sizeof(seed), "127.0.0.1:%u", fake->base_port);
+		tickets_left = tickets;
+		fake->refusing = 1;
+		fake->received = fake->sent = 0;
+		CU_ASSERT_EQUAL(
+			client_open_sealed(&fake->client, seed, NULL, &world, unit_security()),
+			tickets == 1 ? GODWIT_NO_SERVER : GODWIT_DENIED);
+		godwit_close(first);
+		fake_server_destroy(fake);
+	}
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -480,6 +533,7 @@ int main(void)
 		UNIT_TEST(a_stranger_is_silence_and_is_named),
 		UNIT_TEST(a_pause_of_the_own_cluster_does_not_lead_to_a_rival),
 		UNIT_TEST(an_idle_hour_is_no_silence),
+		UNIT_TEST(two_short_outages_do_not_add_up_with_the_time_between),
 		UNIT_TEST(an_old_address_of_a_name_is_not_given),
 		UNIT_TEST(a_restarted_single_node_is_found_at_once),
 		UNIT_TEST(a_new_cluster_at_all_addresses_serves_the_first_call),
@@ -497,6 +551,7 @@ int main(void)
 		UNIT_TEST(the_first_cluster_that_grants_a_session_is_kept),
 		UNIT_TEST(a_handle_that_is_behind_the_record_does_not_change_the_cluster),
 		UNIT_TEST(a_new_handle_seldom_wakes_while_its_handshake_is_slow),
+		UNIT_TEST(a_user_is_denied_only_when_a_second_ticket_is_refused),
 		{ NULL, NULL },
 	};
 
