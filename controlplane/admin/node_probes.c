@@ -55,6 +55,8 @@ const char *probe_why_not_ready(const struct probe_facts *facts)
 		return "the cluster is still choosing its voters: see godwitctl cluster status";
 	if (facts->lacks_room_for_stop)
 		return "the next stop of a node would lose items: see godwitctl cluster check";
+	if (facts->lacks_save)
+		return "this node has not saved its partitions yet: see godwitctl snapshot status";
 	return NULL;
 }
 
@@ -77,6 +79,16 @@ static bool lacks_room_for_stop(const struct cluster *cluster)
 			return membership_self(members)->weight > 0;
 	}
 	return false;
+}
+
+/* The next node may come back with an empty disk, and its file may be the only one with these partitions. */
+static bool lacks_save(const struct cluster *cluster)
+{
+	const struct node *self = cluster_self(cluster);
+
+	return cluster_config_of(cluster)->has_bus && self->health.counts_filed &&
+	       cluster_table_count_owned(cluster_owners(cluster), self->id) >
+		       self->health.filed_count;
 }
 
 /* A node of weight 0 keeps no copies, so it need not wait for them. */
@@ -128,6 +140,7 @@ static struct probe_facts gather(struct node_probes *probes)
 	if (facts.is_serving && !facts.was_ready) {
 		facts.lacks_voters = !cluster_are_voters_chosen(probes->cluster);
 		facts.lacks_room_for_stop = lacks_room_for_stop(probes->cluster);
+		facts.lacks_save = lacks_save(probes->cluster);
 		facts.is_first_without_room =
 			!cluster_has_elder(probes->cluster, &probes->elder) &&
 			(facts.lacks_room_for_stop ||

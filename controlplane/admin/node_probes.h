@@ -21,6 +21,7 @@ struct probe_facts {
 	uint32_t lacking_copies;    /* of served partitions, as far as there are members for them */
 	bool lacks_voters;          /* The cluster is admitting a node, or choosing its voters. */
 	bool lacks_room_for_stop;   /* A member of a store would lose items if it were stopped. */
+	bool lacks_save;            /* It owns partitions that are not in its snapshot. */
 	bool is_first_without_room; /* No member has run for longer, and the members lack room. */
 	bool was_ready;
 };

@@ -41,6 +41,18 @@ test_saved_items_outlive_new_disks_and_a_power_cut() {
 	check_sizes b
 }
 
+# Kubernetes waits only for this before it replaces the next pod.
+test_a_node_with_a_new_disk_is_ready_only_when_it_has_saved() {
+	form_and_save
+	node_stop b
+	rm "$WORK"/b/snapshot*
+	production_start b
+	wait_until 60 ctl b health --ready >"$WORK/output" 2>&1
+	node_signal b STOP
+	expect_outcome 0 '^whole: (9[0-9]{2}|1[01][0-9]{2}) items' "$GODWITCTL" snapshot check "$WORK/b/snapshot"
+	node_signal b CONT
+}
+
 test_the_tools_read_the_file_of_a_restarted_node() {
 	form_and_save
 	node_stop c

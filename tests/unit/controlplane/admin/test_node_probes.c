@@ -25,6 +25,7 @@ static void a_new_node_is_ready_with_its_share_and_its_copies(void)
 	CU_ASSERT_STRING_EQUAL(SERVING(.lacking_copies = 1, .is_first_without_room = true), "LHR");
 	CU_ASSERT_STRING_EQUAL(SERVING(.lacks_voters = true), "LH-");
 	CU_ASSERT_STRING_EQUAL(SERVING(.lacks_room_for_stop = true), "LH-");
+	CU_ASSERT_STRING_EQUAL(SERVING(.lacks_save = true), "LH-");
 	CU_ASSERT_STRING_EQUAL(SERVING(.was_ready = false), "LHR");
 }
 
