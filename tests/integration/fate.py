@@ -313,7 +313,10 @@ def datagram_problem(payload, fate, answer):
         return f"kind {answer[2]}"
     if fate.kind == wire.PONG:
         return "" if answer[3:] == payload[3:] else "another payload"
-    if answer[16:20] != payload[16:20]:
+    if fate.kind == wire.HELLO_REPLY and payload[46] == 1:  # wants_cluster
+        if not answer[16] & 0x80:
+            return "no tag of a cluster"
+    elif answer[16:20] != payload[16:20]:
         return "another sequence"
     if fate.kind == wire.HELLO_REPLY:
         stage = 2 if fate.counter == "hellos_granted" else 1

@@ -97,11 +97,11 @@ async def flood(reader):
 
     while failed < 2000:
         assert len(calls) < 200000, "there is no overload"
-        for _ in range(100):
+        for _ in range(5000):  # A burst overloads the link however slowly this program runs.
             key = f"flood:{len(calls):0240}"
             calls[key] = client.increment(key, initial=1)
             calls[key].add_done_callback(note)
-        await asyncio.sleep(0.01)
+        await asyncio.sleep(1)
     client.close()
     outcomes = dict(zip(calls, await asyncio.gather(*calls.values(), return_exceptions=True)))
     print("flooded", flush=True)
