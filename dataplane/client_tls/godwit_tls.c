@@ -657,6 +657,10 @@ void godwit_tls_copy_error(const struct godwit_security *security, char *text, s
 {
 	const struct tls_login *login = (const struct tls_login *)security;
 
+	if (!login) {
+		snprintf(text, text_size, "%s", godwit_tls_error(NULL));
+		return;
+	}
 	for (uint32_t tries = 0; tries < COPY_TRIES_MAX && text_size > 0; tries++) {
 		const unsigned int version = login->told_version;
 		size_t i = 0;

@@ -286,6 +286,16 @@ static void threads_share_a_login_and_its_error(void)
 	close(fds[1]);
 }
 
+static void a_login_that_could_not_be_allocated_has_an_error(void)
+{
+	char error[512] = "", cut[4] = "";
+
+	godwit_tls_copy_error(NULL, error, sizeof(error));
+	godwit_tls_copy_error(NULL, cut, sizeof(cut));
+	CU_ASSERT_STRING_EQUAL(error, "out of memory");
+	CU_ASSERT_STRING_EQUAL(cut, "out");
+}
+
 static uint64_t read_clock(void *now_us)
 {
 	return *(uint64_t *)now_us;
@@ -396,6 +406,7 @@ int main(void)
 		UNIT_TEST(a_child_takes_the_locks_of_its_parents_threads),
 		UNIT_TEST(threads_see_whole_lists_and_tickets),
 		UNIT_TEST(threads_share_a_login_and_its_error),
+		UNIT_TEST(a_login_that_could_not_be_allocated_has_an_error),
 		UNIT_TEST(an_open_awaits_the_login_that_follows_a_refused_one),
 		UNIT_TEST(handles_that_await_the_login_of_another_seldom_wake),
 		UNIT_TEST(a_handle_sleeps_while_another_fetches_the_first_ticket),
