@@ -282,10 +282,9 @@ static void a_failed_move_does_not_keep_its_target_from_naming_a_backup(void)
 	struct sim_result result;
 
 	/* This seed begins with one copy. */
-	sim_run(&(struct sim_options){ .seed = 3,
-				       .node_count = 5,
-				       .copies = SIM_COPIES_ANY,
-				       .script = &script },
+	sim_run(
+		&(struct sim_options){
+			.seed = 3, .node_count = 5, .copies = SIM_COPIES_ANY, .script = &script },
 		&result);
 	CU_ASSERT_EQUAL(result.violation.invariant, 0);
 }
