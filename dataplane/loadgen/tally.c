@@ -20,6 +20,13 @@ static void merge_counters(uint64_t *into, const uint64_t *from, size_t count)
 		into[i] += __atomic_load_n(&from[i], __ATOMIC_RELAXED);
 }
 
+/* Most kinds have no records, so their buckets are not read. A worker may record meanwhile. */
+static void merge_latency(struct histogram *into, const struct histogram *from)
+{
+	if (__atomic_load_n(&from->max, __ATOMIC_RELAXED))
+		histogram_merge(into, from);
+}
+
 void tally_merge(struct tally *into, const struct tally *from)
 {
 	uint64_t late_ticks_max = __atomic_load_n(&from->late_ticks_max, __ATOMIC_RELAXED);
@@ -29,8 +36,7 @@ void tally_merge(struct tally *into, const struct tally *from)
 		into->late_ticks_max = late_ticks_max;
 	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
 		merge_counters(into->statuses[kind], from->statuses[kind], WIRE_STATUS_COUNT);
-		if (__atomic_load_n(&from->latency[kind].max, __ATOMIC_RELAXED))
-			histogram_merge(&into->latency[kind], &from->latency[kind]);
+		merge_latency(&into->latency[kind], &from->latency[kind]);
 	}
 }
 
@@ -53,10 +59,8 @@ void tally_take_interval(struct tally *from, struct tally *seen)
 
 void tally_merge_latencies(struct histogram *into, const struct tally *tally)
 {
-	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
-		if (tally->latency[kind].max)
-			histogram_merge(into, &tally->latency[kind]);
-	}
+	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++)
+		merge_latency(into, &tally->latency[kind]);
 }
 
 uint64_t tally_ops(const struct tally *tally, unsigned kind)
