@@ -8,6 +8,7 @@
 #ifndef STORAGE_EVICTION_PACE_H
 #define STORAGE_EVICTION_PACE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* A round of the hand over all items counts so much. */
@@ -21,6 +22,8 @@ struct eviction_node_pace {
 	uint64_t bytes;
 	/* The hands have made so many rounds on average, to make room for their own shards. */
 	uint64_t rounds;
+	/* A shard with less than its share of the memory last refused a write at this time. */
+	uint64_t starved_at_ms;
 };
 
 /* Thread safety: owner core only. */
@@ -29,6 +32,7 @@ struct eviction_pace {
 	/* This is the shard's part of node->bytes. */
 	uint64_t bytes;
 	uint64_t rounds_seen;
+	uint64_t starved_seen_ms;
 	/* The hand has passed so many bytes for its own shard that node->rounds lacks. */
 	uint64_t untold;
 	/* The hand is behind by so many bytes. */
@@ -39,5 +43,10 @@ struct slot_walk;
 
 /* Exchanges news with the node once there are enough, and updates 'owed'. */
 void eviction_pace_update(struct eviction_pace *pace, const struct slot_walk *hand);
+
+/* Tells the other shards that this one has refused a write, and holds less than its share. */
+void eviction_pace_tell_starved(struct eviction_pace *pace, uint64_t now_ms);
+/* Whether a shard has told that since the last call. A shard's refusals within one millisecond count once. */
+bool eviction_pace_take_starved(struct eviction_pace *pace);
 
 #endif

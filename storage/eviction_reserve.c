@@ -150,6 +150,13 @@ static void want_slabs(struct eviction_reserve *reserve, const struct eviction_m
 	reserve->slab_bytes = MAX(reserve->slab_bytes, ITEM_SLAB_SIZE);
 }
 
+/* A shard with few slabs for each size may have more free blocks than any reserve, and no slab to spare. */
+static bool has_no_slab_to_spare(const struct eviction_memory *memory)
+{
+	return memory->lacking > 0 && memory->held_free >= blocks_max(memory) &&
+	       memory->underway <= ITEM_SLAB_SIZE;
+}
+
 bool eviction_note_shortage(struct eviction_reserve *reserve, const struct eviction_memory *memory,
 			    uint64_t now_ms)
 {
@@ -161,7 +168,13 @@ bool eviction_note_shortage(struct eviction_reserve *reserve, const struct evict
 		return memory->underway <= blocks;
 	}
 	want_slabs(reserve, memory);
-	/* A shard with few slabs for each size may have more free blocks than any reserve, and no slab to spare. */
-	return memory->lacking > 0 && memory->held_free >= blocks_max(memory) &&
-	       memory->underway <= ITEM_SLAB_SIZE;
+	return has_no_slab_to_spare(memory);
+}
+
+bool eviction_note_starved(struct eviction_reserve *reserve, const struct eviction_memory *memory)
+{
+	if (memory->held <= memory->share || memory->node_free > 0)
+		return false;
+	reserve->slab_bytes = MAX(reserve->slab_bytes, ITEM_SLAB_SIZE);
+	return has_no_slab_to_spare(memory);
 }

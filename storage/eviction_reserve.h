@@ -56,4 +56,7 @@ void eviction_note_debt(struct eviction_reserve *reserve, bool is_in_debt);
 bool eviction_note_shortage(struct eviction_reserve *reserve, const struct eviction_memory *memory,
 			    uint64_t now_ms);
 
+/* The same for a request to a shard with less than its share. That shard may have nothing to evict. */
+bool eviction_note_starved(struct eviction_reserve *reserve, const struct eviction_memory *memory);
+
 #endif

@@ -198,6 +198,8 @@ void shard_evict_for_write(struct shard *shard, uint32_t work_max)
 	struct eviction_memory memory;
 
 	memory_state(shard, &memory);
+	if (memory.held < memory.share)
+		eviction_pace_tell_starved(&shard->pace, shard->now_ms);
 	if (eviction_note_shortage(&shard->reserve, &memory, shard->now_ms))
 		shard_evict(shard, work_max);
 }
@@ -232,6 +234,9 @@ static uint32_t evict_ahead(struct shard *shard, uint32_t work_max)
 		return 0;
 	eviction_note_debt(&shard->reserve, item_memory_is_in_debt(shard->memory));
 	memory_state(shard, &memory);
+	if (eviction_pace_take_starved(&shard->pace) &&
+	    eviction_note_starved(&shard->reserve, &memory))
+		work += shard_evict(shard, work_max);
 	retired_enough = shard->retired_bytes + shard->held_bytes +
 			 eviction_deficit(&shard->reserve, &memory, shard->now_ms);
 	item_pool_want_slabs(shard->pool, eviction_slabs_wanted(&shard->reserve, &memory));

@@ -235,29 +235,38 @@ static enum status refusal_after_a_burst(const struct fixture *fixture, struct s
 	return shard_refusal(shards[1]);
 }
 
-/* One shard has taken all memory of the node before the other stores its first item. */
-static void a_shard_that_came_first_gives_back(void)
+/* Returns the memory that they share. */
+static struct item_memory *open_two_shards(struct fixture *fixture, struct shard **shards,
+					   size_t limit_bytes)
 {
-	struct fixture fixture;
-	struct item_memory_options memory_options = { .limit_bytes = 4 << 20 };
+	struct item_memory_options memory_options = { .limit_bytes = limit_bytes };
 	struct shard_options options = { .worker_count = 2,
 					 .partition_count = 2,
 					 .eviction = EVICTION_ON,
-					 .period = &fixture.period,
-					 .secret = &fixture.secret,
+					 .period = &fixture->period,
+					 .secret = &fixture->secret,
 					 .partition_of = fixture_partition_of };
 	static const char *const names[] = { "first", "second" };
-	struct shard_stats stats[2];
-	struct shard *shards[2];
-	uint64_t number = 0;
 
-	open_cache(&fixture);
+	open_cache(fixture);
 	CU_ASSERT_EQUAL_FATAL(item_memory_create(&options.memory, &memory_options), 0);
 	for (uint32_t i = 0; i < 2; i++) {
 		options.name = names[i];
 		options.worker_index = i;
 		CU_ASSERT_EQUAL_FATAL(shard_create(&shards[i], &options), 0);
 	}
+	return options.memory;
+}
+
+/* One shard has taken all memory of the node before the other stores its first item. */
+static void a_shard_that_came_first_gives_back(void)
+{
+	struct fixture fixture;
+	struct shard_stats stats[2];
+	struct shard *shards[2];
+	struct item_memory *memory = open_two_shards(&fixture, shards, 4 << 20);
+	uint64_t number = 0;
+
 	write_new_keys(&fixture, &shards[0], 1, &number, 3000);
 	shard_stats(shards[0], &stats[0]);
 	CU_ASSERT(stats[0].pool.slabs > 60); /* of 64 */
@@ -268,8 +277,54 @@ static void a_shard_that_came_first_gives_back(void)
 		CU_ASSERT(stats[i].pool.slabs >= 24);
 		shard_destroy(shards[i]);
 	}
-	item_memory_destroy(options.memory);
+	item_memory_destroy(memory);
 	fixture_close(&fixture);
+}
+
+/* Writes the key 'number' to its shard, and lets a millisecond pass. */
+static bool write_and_turn(struct fixture *fixture, struct shard **shards, uint64_t number,
+			   uint32_t value_size)
+{
+	struct fixture one = *fixture;
+	struct shard_batch batch;
+	struct fixture_key key;
+	enum status status;
+
+	one.partition_count = 2;
+	one.shard = shards[number % 2];
+	fixture_batch_one(&one, &batch, &key, number);
+	status = put_sized(&one, &batch, value_size);
+	fixture->now_ms++;
+	for (uint32_t i = 0; i < 2; i++)
+		shard_background(shards[i], fixture->now_ms, FIXTURE_WORK_MAX);
+	fixture_grace(fixture);
+	return status == STATUS_OK;
+}
+
+/* Each slab of the first shard has one item of a size of its own, so compaction can empty none. That shard gets no further write. */
+static void nearly_empty_slabs_do_not_starve_another_shard(void)
+{
+	for (uint32_t slabs = 2; slabs <= 32; slabs *= 2) {
+		struct fixture fixture;
+		struct shard_stats stats;
+		struct shard *shards[2];
+		struct item_memory *memory =
+			open_two_shards(&fixture, shards, (size_t)slabs * ITEM_SLAB_SIZE);
+		uint32_t refusals = 0;
+
+		for (uint32_t i = 0, size = 8; i < slabs; i++, size += 8 + size / 8)
+			CU_ASSERT(write_and_turn(&fixture, shards, (uint64_t)i * 2, size));
+		shard_stats(shards[0], &stats);
+		CU_ASSERT_EQUAL(stats.pool.slabs, slabs);
+		CU_ASSERT_EQUAL(stats.evicted, 0);
+		while (refusals < 1000 && !write_and_turn(&fixture, shards, 1, VALUE_SIZE))
+			refusals++;
+		CU_ASSERT(refusals > 0 && refusals < 20);
+		for (uint32_t i = 0; i < 2; i++)
+			shard_destroy(shards[i]);
+		item_memory_destroy(memory);
+		fixture_close(&fixture);
+	}
 }
 
 /* --- No grace period --- */
@@ -835,6 +890,7 @@ int main(void)
 		UNIT_TEST(a_change_of_sizes_is_followed),
 		UNIT_TEST(waiting_for_a_slab_does_not_empty_the_cache),
 		UNIT_TEST(a_shard_that_came_first_gives_back),
+		UNIT_TEST(nearly_empty_slabs_do_not_starve_another_shard),
 		UNIT_TEST(a_held_grace_period_costs_the_reserve_and_no_more),
 		UNIT_TEST(stalls_do_not_empty_a_large_cache),
 		UNIT_TEST(the_hand_spares_what_was_read),
