@@ -66,6 +66,7 @@ struct dataplane {
 	uint32_t drops[PARTITION_COUNT_MAX]; /* see dataplane_drops() */
 	uint32_t slabs_free;                 /* as the housekeeper last saw them */
 	uint64_t eviction_rounds; /* when the housekeeper last woke the workers for memory */
+	uint64_t starved_at_ms;   /* likewise, of struct eviction_node_pace */
 	struct reader_registry *readers;
 	struct worker workers[WORKER_COUNT_MAX];
 };

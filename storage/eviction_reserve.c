@@ -97,6 +97,11 @@ static bool is_scattered(const struct eviction_reserve *reserve,
 		memory->grace_periods >= reserve->grown_at_period + PERIODS_TO_FREE);
 }
 
+bool eviction_is_poor(const struct eviction_memory *memory)
+{
+	return memory->held < memory->share - memory->share / POOR_SHARE;
+}
+
 uint64_t eviction_deficit(struct eviction_reserve *reserve, const struct eviction_memory *memory,
 			  uint64_t now_ms)
 {
@@ -107,7 +112,7 @@ uint64_t eviction_deficit(struct eviction_reserve *reserve, const struct evictio
 
 	shrink(reserve, now_ms);
 	/* With free blocks of its own, a poor shard would never take the slabs that others free for it. */
-	if (memory->node_free > 0 && memory->held < memory->share - memory->share / POOR_SHARE)
+	if (memory->node_free > 0 && eviction_is_poor(memory))
 		return 0;
 	if (is_scattered(reserve, memory) && usable >= reserve->block_bytes + slabs) {
 		uint64_t blocks = MIN(usable - slabs, memory->held_free + blocks_min(memory));

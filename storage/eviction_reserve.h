@@ -56,7 +56,10 @@ void eviction_note_debt(struct eviction_reserve *reserve, bool is_in_debt);
 bool eviction_note_shortage(struct eviction_reserve *reserve, const struct eviction_memory *memory,
 			    uint64_t now_ms);
 
-/* The same for a request to a shard with less than its share. That shard may have nothing to evict. */
+/* Whether the shard holds clearly less than its share. */
+bool eviction_is_poor(const struct eviction_memory *memory);
+
+/* Another shard is poor, and has refused a write. Returns whether this one should evict for it at once. */
 bool eviction_note_starved(struct eviction_reserve *reserve, const struct eviction_memory *memory);
 
 #endif

@@ -198,7 +198,7 @@ void shard_evict_for_write(struct shard *shard, uint32_t work_max)
 	struct eviction_memory memory;
 
 	memory_state(shard, &memory);
-	if (memory.held < memory.share)
+	if (eviction_is_poor(&memory))
 		eviction_pace_tell_starved(&shard->pace, shard->now_ms);
 	if (eviction_note_shortage(&shard->reserve, &memory, shard->now_ms))
 		shard_evict(shard, work_max);
@@ -235,8 +235,11 @@ static uint32_t evict_ahead(struct shard *shard, uint32_t work_max)
 	eviction_note_debt(&shard->reserve, item_memory_is_in_debt(shard->memory));
 	memory_state(shard, &memory);
 	if (eviction_pace_take_starved(&shard->pace) &&
-	    eviction_note_starved(&shard->reserve, &memory))
-		work += shard_evict(shard, work_max);
+	    eviction_note_starved(&shard->reserve, &memory)) {
+		/* If replicas fill the slabs, only their owners can evict, and only a full shard asks them. */
+		shard->full_until_ms = shard->now_ms + FULL_MS;
+		work += evict(shard, work_max, false);
+	}
 	retired_enough = shard->retired_bytes + shard->held_bytes +
 			 eviction_deficit(&shard->reserve, &memory, shard->now_ms);
 	item_pool_want_slabs(shard->pool, eviction_slabs_wanted(&shard->reserve, &memory));

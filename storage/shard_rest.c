@@ -55,6 +55,11 @@ bool shard_rest_wants_housekeeping(struct shard_rest *rest, const struct shard *
 	struct item_pool_stats pool;
 	bool has_grown;
 
+	/* The housekeeper wakes the shards that hold the memory. */
+	if (rest->starved_ms != shard->pace.starved_told_ms) {
+		rest->starved_ms = shard->pace.starved_told_ms;
+		return true;
+	}
 	if (index_retries_build(shard->index) || index_is_urgent(shard->index) ||
 	    index_is_about_to_grow(shard->index) || index_wants_smaller(shard->index) ||
 	    shard->evacuating > 0)

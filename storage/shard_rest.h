@@ -19,6 +19,7 @@ struct shard_rest {
 	uint64_t told;           /* the shard's mark when the housekeeper was last told */
 	uint64_t told_items;     /* the number of items at that time */
 	uint64_t told_slabs;     /* the slabs that had been taken by then */
+	uint64_t starved_ms;     /* the last refusal of a poor shard that it was told of */
 	uint64_t tell_ms;        /* small changes are not told before this time */
 	uint64_t settled;        /* the mark when background work last found nothing to do */
 	uint64_t settle_ms;      /* small changes begin no round of compaction before this time */

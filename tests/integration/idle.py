@@ -4,7 +4,9 @@
 Usage: idle.py CASE [ARGUMENT...]; see test_idle.sh.
 """
 
+import binascii
 import functools
+import itertools
 import os
 import pathlib
 import socket
@@ -12,7 +14,7 @@ import struct
 import sys
 import time
 import urllib.request
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 # A thread that naps wakes 1,000 times a second or more. The rests after a request end after 20, 60, 140 and 300 ms.
 WAKE_UPS_MAX = 300
@@ -81,6 +83,26 @@ def memcached_wakes() -> None:
         is_woken(ask)
 
 
+def holders_wake() -> None:
+    """Of 16 workers with a partition each, 15 take all 256 slabs of a new cache, each for one item. Then the remaining one gets a write."""
+    def keys_of(worker: int) -> Iterator[bytes]:
+        keys = (b"key%06d" % number for number in itertools.count())
+        return (key for key in keys if binascii.crc_hqx(key, 0) % 16384 * 16 // 16384 == worker)
+
+    def store(key: bytes, size: int) -> None:
+        client.sendall(b"set %s 0 0 %d\r\n%s\r\n" % (key, size, bytes(size)))
+        assert (answer := answers.readline()) == b"STORED\r\n", answer
+
+    with socket.create_connection(("127.0.0.1", 11211), timeout=30) as client, client.makefile("rb") as answers:
+        keys = [keys_of(worker) for worker in range(16)]
+        for number in range(256):
+            store(next(keys[1 + number % 15]), int(72 * 1.125 ** (number // 15)) - 64)
+        time.sleep(LOOK_S)
+        began = time.monotonic()
+        store(next(keys[0]), 8)
+        assert time.monotonic() - began < WOKEN_S, "the write waits for the end of a sleep"
+
+
 def writes_are_light(*pids: str) -> None:
     """The way of a write needs five wake-ups at most, and the timers that it starts up to four more. Release 0.3.0 needed over 20.
 
@@ -104,7 +126,7 @@ def writes_are_light(*pids: str) -> None:
     raise AssertionError(f"a write causes {wake_ups / writes:.1f} wake-ups")
 
 
-CASES: tuple[Callable[..., None], ...] = (sleeps, datagrams_wake, http_wakes, memcached_wakes, writes_are_light)
+CASES: tuple[Callable[..., None], ...] = (sleeps, datagrams_wake, http_wakes, memcached_wakes, holders_wake, writes_are_light)
 
 if __name__ == "__main__":
     {case.__name__: case for case in CASES}[sys.argv[1]](*sys.argv[2:])

@@ -51,6 +51,20 @@ test_workers_that_serve_memcached_sleep_and_are_woken() {
 	node_stop a
 }
 
+# A busy machine can delay the write too, so the best of some new nodes decides.
+test_sleeping_workers_evict_for_one_without_memory() {
+	local is_woken
+	net_create a
+	for _ in {1..10}; do
+		start_with_memcached "${SOCKET[@]}" --set memcached.threads=1 --set data.workers=16 --set storage.partitions=16 \
+			--set storage.slots=on --set storage.mode=cache --set storage.memory=16M
+		in_net a python3 "$TOP/tests/integration/idle.py" holders_wake >"$WORK/output" 2>&1 && is_woken=true || is_woken=false
+		node_stop a
+		! $is_woken || return 0
+	done
+	fail "idle.py holders_wake: $(tail -n 1 "$WORK/output")"
+}
+
 test_a_tap_wakes_its_workers() {
 	net_create a
 	start_with_memcached --set memcached.threads=0
