@@ -43,22 +43,26 @@ test_each_worker_has_a_mover_that_may_use_all_cpus() {
 	expect_equal "CPUs of the movers" "$(cpus_of_movers a | xargs)" "$all $all"
 }
 
-# expect_saves NODE COUNT COMMAND...: the command makes that node save so often, and no other member.
-expect_saves() {
-	local node count
+# count_saves COMMAND...: sets SAVES to how often the command makes each member save.
+count_saves() {
+	local node
 	local -A before
+	declare -gA SAVES
 	await_saves 30 a b c
 	for node in "${PRODUCTION_HOSTS[@]}"; do
 		before[$node]=$(saves_of "$node" | wc -l)
 	done
-	"${@:3}"
+	"$@"
 	await_check 120 "${PRODUCTION_HOSTS[@]}"
 	await_saves 30 "${PRODUCTION_HOSTS[@]}"
 	for node in "${PRODUCTION_HOSTS[@]}"; do
-		count=$(($(saves_of "$node" | wc -l) - ${before[$node]}))
-		echo "# $node has saved $count times"
-		expect_equal "saves of $node" $count "$([ "$node" = "$1" ] && echo "$2" || echo 0)"
+		SAVES[$node]=$(($(saves_of "$node" | wc -l) - ${before[$node]}))
+		echo "# $node has saved ${SAVES[$node]} times"
 	done
+}
+
+partitions_of() {
+	ctl a partitions | awk -v node="$1" '$2 == node { print $1 }'
 }
 
 restart_b() {
@@ -68,14 +72,23 @@ restart_b() {
 
 test_a_restart_makes_no_other_node_save() {
 	form_limited 100mbit 150000
-	expect_saves b 0 restart_b
+	count_saves restart_b
+	expect_equal "saves of a, b and c" "${SAVES[a]} ${SAVES[b]} ${SAVES[c]}" "0 0 0"
 }
 
-# The new node saves an empty file that names its cluster, and then its share once.
+# The new node saves an empty file that names its cluster, and then its share once. Some plans also
+# move a partition between two old members, and the one that gets it to stay must save it.
 test_a_join_makes_no_other_node_save() {
+	local node
+	local -A owned
 	PRODUCTION_HOSTS+=(d)
 	form_limited 100mbit 150000
-	expect_saves d 2 production_start d
+	for node in a b c; do owned[$node]=$(partitions_of $node); done
+	count_saves production_start d
+	expect_equal "saves of d" "${SAVES[d]}" 2
+	for node in a b c; do
+		expect_equal "saves of $node" "${SAVES[$node]}" "$(partitions_of $node | grep -vxFf <(echo "${owned[$node]}") | head -n 1 | wc -l)"
+	done
 }
 
 run_tests
