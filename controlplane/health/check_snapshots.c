@@ -5,7 +5,7 @@
 #include "controlplane/placement/contract.h"
 #include "controlplane/table/cluster_table.h"
 
-/* Whether partitions are moving, or will move when a member is back. Other findings report that. */
+/* Whether partitions are moving, or will move when a member is back. */
 static bool may_partitions_move(const struct cluster *cluster)
 {
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
@@ -18,33 +18,44 @@ static bool may_partitions_move(const struct cluster *cluster)
 	return placement_moves_left(cluster) > 0;
 }
 
-/* Returns 0 for a member that cannot save or is restoring, because it has a finding of its own. */
 static uint32_t count_unsaved(const struct cluster *cluster, const struct node *node)
 {
 	const uint32_t owned = cluster_table_count_owned(cluster_owners(cluster), node->id);
 
-	if (!node->health.counts_filed || owned <= node->health.filed_count ||
-	    (node->health.troubles & (NODE_TROUBLE_SNAPSHOT | NODE_TROUBLE_RESTORING)))
+	if (!node->health.counts_filed || owned <= node->health.filed_count)
 		return 0;
 	return owned - node->health.filed_count;
 }
 
+/* Whether the notice would only repeat another finding. It is never left out of an empty list,
+ * because the strict check would then pass.
+ */
+static bool is_explained(const struct findings *f, const struct node *node)
+{
+	return f->count > 0 &&
+	       ((node->health.troubles & (NODE_TROUBLE_SNAPSHOT | NODE_TROUBLE_RESTORING)) ||
+		may_partitions_move(f->cluster));
+}
+
 void cluster_check_snapshots(struct findings *f)
 {
-	if (!cluster_config_of(f->cluster)->has_bus || may_partitions_move(f->cluster))
+	if (!cluster_config_of(f->cluster)->has_bus)
 		return;
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(f->cluster)); i++) {
 		const struct member *member = cluster_check_living(f, i);
 		const uint32_t count = member ? count_unsaved(f->cluster, &member->node) : 0;
 
-		if (count == 0)
+		if (count == 0 || is_explained(f, &member->node))
 			continue;
 		cluster_check_notice(
 			f, "unsaved",
-			"%s has not yet saved %u partitions that have come to it, so they may be "
-			"on no disk: wait for its save before you stop a node (see godwitctl "
+			"%s has not yet %s %u partitions that have come to it, so they may be "
+			"on no disk: wait for that before you stop a node (see godwitctl "
 			"snapshot status)",
-			member->node.name, count);
+			member->node.name,
+			member->node.health.troubles & NODE_TROUBLE_RESTORING ? "loaded or saved"
+									      : "saved",
+			count);
 		return;
 	}
 }

@@ -7,6 +7,7 @@
 #include "controlplane/join/stop_progress.h"
 #include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/placement/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "dataplane/inspect/inspect_memory.h"
 #include "tests/simulation/quiet_scenes.h"
 
@@ -559,6 +560,15 @@ static bool has_filed_its_partitions(const struct sim *sim, uint32_t index)
 	return true;
 }
 
+static bool owns_what_it_lacks(const struct cluster *cluster)
+{
+	for (uint32_t p = 0; p < PARTITIONS; p++) {
+		if (recovery_is_lost_here(cluster, p))
+			return true;
+	}
+	return false;
+}
+
 static void stop_and_replace_disk(struct sim *sim, uint32_t index)
 {
 	stop(sim, index);
@@ -588,6 +598,27 @@ RESTART_SCENE(a_store_saves_on_each_replaced_disk, .copies = 2, .node_count = 3)
 RESTART_SCENE(a_cache_saves_on_each_replaced_disk, .copies = 2, .is_cache = true, .node_count = 3)
 {
 	replace_disks_in_turn(sim);
+}
+
+/* The table names a new owner before it holds the partition. A report of its health at that moment
+ * says that it is restoring, and stands until the next report.
+ */
+RESTART_SCENE(the_check_waits_for_a_member_that_seems_to_restore, .copies = 2, .node_count = 3)
+{
+	struct cluster *cluster;
+	struct node_health health;
+
+	save_rarely(sim, 3600000);
+	stop_and_replace_disk(sim, 1);
+	start_all(sim);
+	cluster = sim->servers[1].node->cluster;
+	RUN_UNTIL(sim, 30000, !serves_nothing(sim, 1));
+	RUN_UNTIL(sim, 30000, owns_what_it_lacks(cluster));
+	health = cluster_self(cluster)->health;
+	recovery_announce_health(cluster, &health);
+	CU_ASSERT(cluster_self(cluster)->health.troubles & NODE_TROUBLE_RESTORING);
+	RUN_UNTIL(sim, 30000, may_stop_next(sim));
+	CU_ASSERT(has_filed_its_partitions(sim, 1));
 }
 
 /* Only the invariant judges this scene. */
@@ -1070,6 +1101,7 @@ int main(void)
 		UNIT_TEST(a_restart_causes_no_save_and_puts_none_off),
 		UNIT_TEST(a_store_saves_on_each_replaced_disk),
 		UNIT_TEST(a_cache_saves_on_each_replaced_disk),
+		UNIT_TEST(the_check_waits_for_a_member_that_seems_to_restore),
 		UNIT_TEST(saved_partitions_return_to_a_file),
 		UNIT_TEST(partitions_that_do_not_return_are_saved_where_they_are),
 		UNIT_TEST(a_node_saves_what_others_have_saved_in_its_absence),
