@@ -43,6 +43,15 @@ static inline bool member_is_present(const struct member *member)
 	return member && member_verdict(member) < MEMBER_VERDICT_UNREACHED;
 }
 
+/* Returns NULL if the member is not known, or is not present. */
+static inline const struct member *member_find_present(const struct membership *members,
+						       uint64_t id)
+{
+	const struct member *member = membership_find(members, id);
+
+	return member_is_present(member) ? member : NULL;
+}
+
 static inline bool member_is_absent(const struct member *member)
 {
 	return member && !member_is_present(member);

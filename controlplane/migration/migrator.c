@@ -20,13 +20,6 @@ const char *migrator_name(const struct migrator *migrator, uint64_t node, char t
 	return membership_name(members_of(migrator), node, text);
 }
 
-const struct member *migrator_find_living(const struct migrator *migrator, uint64_t node)
-{
-	const struct member *member = membership_find(members_of(migrator), node);
-
-	return member_is_present(member) ? member : NULL;
-}
-
 static void wake(void *context)
 {
 	const struct migrator_host *host = &((struct migrator *)context)->options.host;

@@ -34,7 +34,7 @@ static int need_living(const struct migrator *migrator, uint32_t partition, char
 	uint64_t owner = cluster_table_owner(cluster_owners(migrator->options.cluster), partition);
 	char name[NODE_NAME_SIZE];
 
-	if (migrator_find_living(migrator, owner))
+	if (member_find_present(cluster_members(migrator->options.cluster), owner))
 		return 0;
 	return refuse(error, -EHOSTDOWN,
 		      "partition %u belongs to %s, which is not alive: start it again, or give the "
@@ -123,7 +123,8 @@ static bool is_handing_over(const struct migrator *migrator, uint32_t partition)
 /* Whether the other node of the move has ended so late that neither of them serves the partition. */
 static bool is_stranded(const struct migrator *migrator, const struct migration_view *move)
 {
-	return move->is_in_doubt && !migrator_find_living(migrator, move->peer);
+	return move->is_in_doubt &&
+	       !member_find_present(cluster_members(migrator->options.cluster), move->peer);
 }
 
 bool migrator_has_move_in_doubt(const struct migrator *migrator)

@@ -80,8 +80,6 @@ static inline uint64_t migrator_now(const struct migrator *migrator)
 
 /* The node's name, or something to call it by. Returns 'text'. */
 const char *migrator_name(const struct migrator *migrator, uint64_t node, char text[NODE_NAME_SIZE]);
-/* NULL: it is not known, or is not thought alive. */
-const struct member *migrator_find_living(const struct migrator *migrator, uint64_t node);
 
 /* --- migrator_pace.c: who has a turn --- */
 

@@ -101,7 +101,7 @@ static void feed(struct pipe *pipe, struct fuzz_reader *reader)
 		FUZZ_CHECK(pipe->wire.frames_in <= peer.frames_out);
 		FUZZ_CHECK(pipe->report.frames_sent - pipe->report.frames_done <= PIPE_WINDOW);
 		FUZZ_CHECK(pipe->report.items_kept <= ITEM_COUNT);
-		FUZZ_CHECK(pipe->report.reason <= MIGRATION_OTHER);
+		FUZZ_CHECK(pipe->report.reason < MIGRATION_REASON_COUNT);
 	}
 }
 

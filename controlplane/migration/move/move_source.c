@@ -340,7 +340,7 @@ void move_source_watch(const struct replica_manager *manager, struct replica *re
 	copy = sending_find_new(replica);
 	if (copy && copy->kind == COPY_MOVE_TARGET && copy->state >= SENT_SYNCING)
 		patience_ms = manager->options.syncs->options->silence_ms_max;
-	if (!member_is_present(membership_find(manager->members, source->target)))
+	if (!member_find_present(manager->members, source->target))
 		move_source_end(replica, MIGRATION_PEER_DEAD);
 	else if (manager->now_ms >= RTE_MAX(source->heard_ms, manager->awake_ms) + patience_ms)
 		move_source_end(replica, source->obstacle != MIGRATION_NO_REASON
@@ -355,7 +355,7 @@ static void hear_cancel(const struct replica_manager *manager, struct replica *r
 	const struct move_source *source = &replica->move->source;
 	const enum migration_reason reason = note->obstacle == MIGRATION_NO_REASON
 						     ? MIGRATION_CANCELLED
-						     : move_read_reason(note);
+						     : migration_read_reason(note->obstacle);
 
 	if (source->target != from || source->job != note->copy || !is_free(replica))
 		return;

@@ -123,11 +123,4 @@ bool move_target_accept_offer(struct replica *replica);
 /* The source has taken the partition back after this node had proposed the swap. */
 void move_target_note_take_back(struct replica *replica);
 
-/* A later release may send reasons that this one does not know. */
-static inline enum migration_reason move_read_reason(const struct copy_note *note)
-{
-	return note->obstacle < MIGRATION_REASON_COUNT ? (enum migration_reason)note->obstacle
-						       : MIGRATION_OTHER;
-}
-
 #endif

@@ -43,14 +43,6 @@ static uint64_t find_owner(const struct replica_manager *manager, const struct r
 	return cluster_table_owner(cluster_owners(manager->options.cluster), replica->partition);
 }
 
-/* Returns NULL if the member is not known, or is not thought alive. */
-static const struct member *find_living(const struct replica_manager *manager, uint64_t id)
-{
-	const struct member *member = membership_find(manager->members, id);
-
-	return member_is_present(member) ? member : NULL;
-}
-
 /* ---- The beginning: the target says WANT until the move ends, and STATUS is the answer. ---- */
 
 void move_target_init(struct replica *replica)
@@ -66,7 +58,7 @@ bool move_target_begin(struct replica_manager *manager, uint32_t partition, uint
 	if (!manager_make_roles(manager))
 		return false;
 	replica = &manager->replica[partition];
-	owner = find_living(manager, find_owner(manager, replica));
+	owner = member_find_present(manager->members, find_owner(manager, replica));
 	replica->move->target = (struct move_target){
 		.phase = TARGET_PREPARING,
 		.seen_phase = TARGET_PREPARING,
@@ -112,7 +104,7 @@ void move_target_hear(const struct replica_manager *manager, struct replica *rep
 		target->advanced_ms = manager->now_ms;
 	/* This node knows best that it has no memory, and a cancel is final. */
 	if (target->obstacle != MIGRATION_OUT_OF_MEMORY && target->obstacle != MIGRATION_CANCELLED)
-		target->obstacle = move_read_reason(note);
+		target->obstacle = migration_read_reason(note->obstacle);
 }
 
 /* ---- PREPARING, and WAITING after a failed attempt: the target waits for an invitation. ----
@@ -237,7 +229,8 @@ static enum migration_target_state after_discarding(const struct replica *replic
 static void follow_owner(const struct replica_manager *manager, struct replica *replica)
 {
 	struct move_target *target = &replica->move->target;
-	const struct member *owner = find_living(manager, find_owner(manager, replica));
+	const struct member *owner =
+		member_find_present(manager->members, find_owner(manager, replica));
 
 	if (owner && owner->node.id != gossip_self(manager->gossip)->id &&
 	    owner->node.id != target->source.id && target->phase == TARGET_PREPARING &&
@@ -251,7 +244,7 @@ static enum migration_reason find_failure(const struct replica_manager *manager,
 {
 	const struct migration_options *options = manager->options.syncs->options;
 	const struct move_target *target = &replica->move->target;
-	const struct member *source = find_living(manager, target->source.id);
+	const struct member *source = member_find_present(manager->members, target->source.id);
 	const bool has_source_ended =
 		!source || source->node.generation != target->source.generation;
 	const bool is_unanswered =
@@ -297,7 +290,7 @@ bool move_target_is_over(struct replica_manager *manager, uint32_t partition, bo
 	target->seen_phase = target->phase;
 	target->seen_bytes = replica->progress.bytes;
 	follow_owner(manager, replica);
-	if (target->phase == TARGET_READY || target->phase == TARGET_FINALIZING)
+	if (migration_target_is_decided(target->phase))
 		return false;
 	*reason = is_stopping || cluster_phase(cluster) != CLUSTER_MEMBER
 			  ? MIGRATION_CANCELLED

@@ -38,6 +38,12 @@ enum migration_reason {
 	MIGRATION_REASON_COUNT,
 };
 
+/* Reads a reason from the wire. A later release may send numbers that this one does not know. */
+static inline enum migration_reason migration_read_reason(uint32_t number)
+{
+	return number < MIGRATION_REASON_COUNT ? (enum migration_reason)number : MIGRATION_OTHER;
+}
+
 /* A few words for people, such as "target out of memory". */
 const char *migration_reason_text(enum migration_reason reason);
 
@@ -123,12 +129,17 @@ struct migration_view {
 	uint64_t started_ms;  /* ago */
 };
 
+static inline bool migration_target_is_decided(enum migration_target_state phase)
+{
+	return phase == TARGET_READY || phase == TARGET_FINALIZING;
+}
+
 /* Whether the owner has let the partition go, or is about to. A cancel comes too late then. */
 static inline bool migration_is_decided(const struct migration_view *move)
 {
 	if (move->is_source)
 		return move->phase >= SOURCE_FENCING;
-	return move->phase == TARGET_READY || move->phase == TARGET_FINALIZING;
+	return migration_target_is_decided((enum migration_target_state)move->phase);
 }
 
 /* When an end of a migration, at work in this node, is to be looked after again. */

@@ -42,8 +42,7 @@ static bool take_ack(struct pipe_source *source, const struct pipe_frame *frame)
 		return false;
 	report->frames_done = done;
 	report->is_target_limited = frame->size > PIPE_ACK_SIZE && frame->payload[PIPE_ACK_SIZE];
-	report->reason = (enum migration_reason)MIN(wire_get_u16(frame->payload + sizeof(done)),
-						    MIGRATION_OTHER);
+	report->reason = migration_read_reason(wire_get_u16(frame->payload + sizeof(done)));
 	return true;
 }
 
