@@ -97,6 +97,7 @@ int dataplane_front_create(struct front_node **result, struct dataplane *dp,
 	node->networks = options->networks;
 	node->settings = options->settings;
 	node->memory_limit_bytes = dp->options.memory_limit_bytes;
+	node->gauge = dp->gauge;
 	if (options->serves_resp) {
 		node->dialects[DIALECT_RESP] = &resp_dialect;
 		node->dialects[DIALECT_RESP_CLUSTER] = &resp_cluster_dialect;
@@ -110,6 +111,8 @@ int dataplane_front_create(struct front_node **result, struct dataplane *dp,
 	if (status == 0 && options->tls)
 		status = front_handshakes_create(&node->handshakes, options->tls, &handshake_limits,
 						 &node->connection_count);
+	if (status == 0 && options->tls)
+		front_handshakes_set_gauge(node->handshakes, node->gauge);
 	if (status == 0)
 		*result = node;
 	else

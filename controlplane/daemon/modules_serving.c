@@ -139,9 +139,13 @@ static void log_port(const struct daemon *daemon)
 static int start_dataplane(struct daemon *daemon, char *error)
 {
 	struct dataplane_options options;
+	char group_folder[PATH_MAX];
 	int result;
 
 	dataplane_options_make(&options, daemon->options, &daemon->plan);
+	cgroup_memory_folder("", group_folder);
+	options.gauge = memory_plan_gauge(daemon->options, &daemon->host);
+	options.gauge.group_folder = group_folder;
 	snapshot_daemon_plan(daemon->snapshots, &options);
 	options.step = &daemon->guard.step;
 	options.sequence_first = version_first_sequence(world_unix_ms(&daemon->process->world));
@@ -221,6 +225,7 @@ static int start_cluster(struct daemon *daemon, char *error)
 	result = cluster_config_make(&config, daemon->options, &daemon->process->world, error,
 				     ERROR_SIZE);
 	config.self.datagram_size_max = dataplane_datagram_size_max(daemon->dataplane);
+	memory_plan_advise(daemon->options, config.reserve_advice, sizeof(config.reserve_advice));
 	config.has_snapshots = daemon->snapshots != NULL;
 	config.snapshot = snapshot_daemon_kept(daemon->snapshots);
 	if (result == 0)

@@ -19,6 +19,8 @@
 #include "dataplane/wire/wire_node_address.h"
 #include "storage/base/limits.h"
 
+struct memory_gauge;
+
 /* This is the number of protocols, or dialects. Each dialect has an index below it. */
 #define FRONT_DIALECTS 2u
 /* This is the number of dialects and their variants. A variant has its own listeners, but shares
@@ -38,6 +40,8 @@
 	  "connections of any protocol refused because there were too many")                       \
 	X(IDLE_KICKS, idle_kicks, "connections closed because they were idle for too long")        \
 	X(SLOW_KICKS, slow_kicks, "connections closed because they held up other clients")         \
+	X(MEMORY_DELAYS, memory_delays,                                                            \
+	  "times that new connections had to wait until a cache had evicted for its buffers")      \
 	X(AUTH_CMDS, auth_cmds, "attempts to log in")                                              \
 	X(AUTH_ERRORS, auth_errors, "of those, refused")                                           \
 	X(DENIED, denied, "commands refused because their user lacks the right or the key")        \
@@ -208,6 +212,8 @@ struct front_handshakes;
 int front_handshakes_create(struct front_handshakes **handshakes, SSL_CTX *context,
 			    const struct front_handshake_limits *limits,
 			    uint32_t *connection_count);
+/* Lets no handshake begin while 'gauge' finds memory short. Call it before the first one. */
+void front_handshakes_set_gauge(struct front_handshakes *handshakes, struct memory_gauge *gauge);
 /* Ends the thread, and closes the connections that it still has. Accepts NULL. */
 void front_handshakes_destroy(struct front_handshakes *handshakes);
 
@@ -303,6 +309,8 @@ struct front_node {
 	struct front_settings settings;
 	/* Items may use so much memory. */
 	uint64_t memory_limit_bytes;
+	/* This measures the memory of a cache under a limit. Other nodes have NULL. */
+	struct memory_gauge *gauge;
 	/* These users may log in, and are read under RCU. With NULL, nobody has to log in. */
 	const struct users *users;
 	/* The control thread frees replaced sets of users through this. */

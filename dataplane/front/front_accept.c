@@ -142,9 +142,43 @@ static void refuse_by_spare(struct front *front, const struct front_dialect *dia
 	front->spare = epoll_create1(EPOLL_CLOEXEC);
 }
 
+static uint64_t tag_of_listener(int fd, uint32_t dialect, bool is_tls)
+{
+	return tag_with(fd, is_tls ? EVENT_TLS_LISTENER : EVENT_LISTENER, dialect);
+}
+
+/* Leaves new clients in the backlog. With EPOLLONESHOT, not even an error of the listener is
+ * reported again and again.
+ */
+static void pause_listener(struct front *front, const struct front_dialect *dialect, int listener,
+			   bool is_tls)
+{
+	const uint64_t data = tag_of_listener(listener, dialect->variant, is_tls);
+
+	if (front->paused_count == LISTENERS_MAX ||
+	    !watch(front->epoll, EPOLL_CTL_MOD, listener, EPOLLONESHOT, data))
+		return;
+	front->paused[front->paused_count++] = data;
+	front_count(&front->host.counters[dialect->index], FRONT_COUNT_MEMORY_DELAYS);
+}
+
+void front_accept_resume(struct front *front)
+{
+	while (front->paused_count > 0) {
+		const uint64_t data = front->paused[--front->paused_count];
+
+		watch(front->epoll, EPOLL_CTL_MOD, fd_of_tag(data), EPOLLIN, data);
+	}
+}
+
 void front_accept_some(struct front *front, const struct front_dialect *dialect, int listener,
 		       bool is_tls)
 {
+	front->pressure.has_worked = true;
+	if (!front_pressure_admits(front) || front->pressure.is_short) {
+		pause_listener(front, dialect, listener, is_tls);
+		return;
+	}
 	/* The spare file descriptor, which allows refusing clients when all others are in use, is
 	 * opened again if another thread had taken its place.
 	 */
@@ -161,6 +195,8 @@ void front_accept_some(struct front *front, const struct front_dialect *dialect,
 				refuse_by_spare(front, dialect, listener, is_tls);
 			return;
 		}
+		/* The client may have filled its socket already. */
+		front->pressure.allowance -= INPUT_SIZE;
 		if (!is_allowed(&front->node->networks, &address))
 			refuse(front, dialect, fd, FRONT_REFUSAL_STRANGER, NULL);
 		else if (front->core->route->is_long_fenced)
@@ -175,8 +211,7 @@ int front_listen(struct front *front, int fd, uint32_t dialect, bool is_tls)
 {
 	if (front->listener_count == LISTENERS_MAX)
 		return -ENOSPC;
-	if (!watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN,
-		   tag_with(fd, is_tls ? EVENT_TLS_LISTENER : EVENT_LISTENER, dialect)))
+	if (!watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN, tag_of_listener(fd, dialect, is_tls)))
 		return -errno;
 	front_show_server(front, fd);
 	front->listeners[front->listener_count++] = fd;

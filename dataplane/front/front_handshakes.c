@@ -21,6 +21,7 @@
 
 #include "dataplane/core/core_clock.h"
 #include "storage/base/thread_start.h"
+#include "storage/memory/memory_gauge.h"
 
 #define EVENTS_MAX 64
 #define EVENTS (EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET)
@@ -49,6 +50,8 @@ TAILQ_HEAD(incoming_list, front_incoming);
 struct front_handshakes {
 	struct front_handshake_limits limits;
 	uint32_t *connection_count;
+	/* It may be NULL. */
+	struct memory_gauge *gauge;
 	int epoll;
 	/* A write to this eventfd ends the thread. Its epoll event has the data 0. */
 	int stop;
@@ -271,6 +274,11 @@ static bool make_room(struct front_handshakes *handshakes)
 	return true;
 }
 
+static bool is_memory_short(const struct front_handshakes *handshakes)
+{
+	return handshakes->gauge && memory_gauge_ask(handshakes->gauge).room_bytes < 0;
+}
+
 static void *run(void *context)
 {
 	struct front_handshakes *handshakes = context;
@@ -294,7 +302,7 @@ static void *run(void *context)
 		 */
 		if (TAILQ_EMPTY(&handshakes->waiting)) {
 			handshakes->haste_credit = 0;
-		} else if (make_room(handshakes)) {
+		} else if (!is_memory_short(handshakes) && make_room(handshakes)) {
 			take_seat(handshakes, TAILQ_FIRST(&handshakes->waiting));
 			wait_ms = 0;
 		}
@@ -367,6 +375,11 @@ void front_handshakes_set_context(struct front_handshakes *handshakes, SSL_CTX *
 	SSL_CTX_free(handshakes->context);
 	handshakes->context = context;
 	pthread_mutex_unlock(&handshakes->lock);
+}
+
+void front_handshakes_set_gauge(struct front_handshakes *handshakes, struct memory_gauge *gauge)
+{
+	handshakes->gauge = gauge;
 }
 
 bool front_handshakes_begin(struct front_handshakes *handshakes, struct front_incoming *incoming)

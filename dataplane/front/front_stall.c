@@ -4,6 +4,8 @@
  *
  * It runs on the thread that serves the connection.
  */
+#include <linux/sock_diag.h>
+
 #include "dataplane/front/front_host.h"
 #include "dataplane/front/front_state.h"
 
@@ -24,6 +26,8 @@
  * resource.
  */
 #define BLAMED_SHARE 8u
+/* A connection that holds fewer bytes than this is not closed for the node's memory. */
+#define WAITING_SIZE_MIN 16384u
 
 /* Describes a scarce resource: its size, and how much of it waiting clients lack. */
 struct shortage {
@@ -204,4 +208,40 @@ void front_stall_look(struct front *front)
 	    (host->pools.wanted + host->pools.memory.refused + missing_slots(host) > 0 ||
 	     front->has_unread_pipelines))
 		scan(front);
+}
+
+/* ---- the node's memory ---- */
+
+/* Returns the memory that waits for the client or for its commands, in the kernel and here. */
+static uint64_t waiting_size_of(const struct connection *connection)
+{
+	uint32_t sizes[SK_MEMINFO_VARS] = { 0 };
+	socklen_t size = sizeof(sizes);
+
+	if (connection->is_writable && !connection->is_readable)
+		return 0;
+	getsockopt(connection->fd, SOL_SOCKET, SO_MEMINFO, sizes, &size);
+	return held_size_of(connection) + sizes[SK_MEMINFO_RMEM_ALLOC] +
+	       sizes[SK_MEMINFO_WMEM_QUEUED];
+}
+
+void front_stall_free_sockets(struct front *front)
+{
+	const uint64_t share = front->pressure.missing_size / front->node->front_count;
+	struct connection *connection = front->open.oldest, *younger;
+
+	front->pressure.missing_size = 0;
+	for (uint64_t freed = 0;
+	     connection && freed < share &&
+	     connection->active_ms + front->pressure.stalled_ms <= front->core->now_ms;
+	     connection = younger) {
+		const uint64_t size = waiting_size_of(connection);
+
+		younger = connection->younger;
+		if (size < WAITING_SIZE_MIN)
+			continue;
+		freed += size;
+		front_connection_kick(front, connection,
+				      "closed: its socket held memory that the node lacks");
+	}
 }

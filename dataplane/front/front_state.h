@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Holds the state of a front's sockets. It is private to four files: front_loop.c waits for events,
- * front_accept.c admits clients, front_connection.c serves them, and front_stall.c closes those
- * that hold others up.
+/* Holds the state of a front's sockets. It is private to five files: front_loop.c waits for events,
+ * front_accept.c admits clients, front_connection.c serves them, front_stall.c closes those that
+ * hold others up, and front_pressure.c slows them down while a cache lacks memory.
  *
  * Only the front's thread uses it. Other threads only add descriptors to its epoll.
  */
@@ -16,6 +16,7 @@
 #include "dataplane/front/front_census.h"
 #include "dataplane/front/front_host.h"
 #include "dataplane/front/front_ring.h"
+#include "storage/memory/memory_gauge.h"
 
 /* One call of epoll_wait() fetches at most so many events. */
 #define EVENTS_MAX 64u
@@ -119,6 +120,23 @@ struct socket_batch {
 	uint8_t output[16 * BATCH_WRITE_SIZE];
 };
 
+/* This is what a front knows of the node's memory. front_pressure.c explains it. */
+struct front_pressure {
+	/* The front may read and write so many more bytes before it needs a new measurement. */
+	int64_t allowance;
+	/* The front has served or accepted a client since its last look. */
+	bool has_worked;
+	bool is_short;
+	uint32_t stale_looks;
+	/* The last reading had this serial, and was taken at this time. */
+	uint64_t serial;
+	uint64_t read_ms;
+	uint64_t short_since_ms;
+	/* The node must free so many bytes, by closing connections that have stalled for so long. */
+	uint64_t missing_size;
+	uint32_t stalled_ms;
+};
+
 struct front {
 	struct front_host host;
 	struct front_node *node;
@@ -136,6 +154,7 @@ struct front {
 	int spare;
 	uint64_t held_size;
 	uint64_t held_size_max;
+	struct front_pressure pressure;
 	uint64_t looked_ms;
 	uint64_t idle_looked_ms;
 	uint64_t stalled_looked_ms;
@@ -156,6 +175,9 @@ struct front {
 	uint64_t shown_since_ms;
 	uint32_t listener_count;
 	int listeners[LISTENERS_MAX];
+	/* These are the epoll data of the listeners whose clients wait until there is memory. */
+	uint32_t paused_count;
+	uint64_t paused[LISTENERS_MAX];
 	uint32_t connection_count;
 	/* So many connections are open here, or on their way here. Access is atomic. */
 	uint32_t dealt_count;
@@ -223,6 +245,11 @@ static inline uint64_t tag_with(int fd, enum event_tag kind, uint32_t dialect)
 	return (uint64_t)dialect << EVENT_DIALECT_SHIFT | tag(fd, kind);
 }
 
+static inline int fd_of_tag(uint64_t data)
+{
+	return (int)(uint32_t)(data >> EVENT_FD_SHIFT);
+}
+
 static inline struct front_incoming *incoming_of(const struct epoll_event *event)
 {
 	return (void *)(uintptr_t)(event->data.u64 & ~(uint64_t)EVENT_TAGS);
@@ -272,6 +299,27 @@ static inline uint64_t held_size_of(const struct connection *connection)
  */
 void front_stall_look(struct front *front);
 
+/* Frees this front's share of 'missing_size' in struct front_pressure. The connections that have
+ * stalled longest go first.
+ */
+void front_stall_free_sockets(struct front *front);
+
+/* ---- front_pressure.c ---- */
+
+/* Takes the latest measurement of the node's memory. Call it every STALL_LOOK_MS while the thread
+ * is awake.
+ */
+void front_pressure_look(struct front *front);
+
+/* Only front_pressure_admits() calls this. */
+bool front_pressure_renew(struct front *front);
+
+/* Whether the front may serve another connection now. */
+static inline bool front_pressure_admits(struct front *front)
+{
+	return likely(front->pressure.allowance > 0) || front_pressure_renew(front);
+}
+
 /* ---- front_connection.c ---- */
 
 /* Records a socket's local address for the statistics, and returns it. */
@@ -312,6 +360,9 @@ void front_accept_some(struct front *front, const struct front_dialect *dialect,
  * 'incoming'.
  */
 void front_accept_incoming(struct front *front, struct front_incoming *incoming);
+
+/* Watches the listeners again that front_accept_some() has paused for lack of memory. */
+void front_accept_resume(struct front *front);
 
 /* Shuts the listeners down, so that new clients try another node. */
 void front_accept_stop(struct front *front);

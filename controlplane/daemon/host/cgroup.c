@@ -25,6 +25,7 @@ struct reading {
 	char huge_size[16];                   /* "2MB" */
 	const struct controller *controllers; /* terminated by a NULL name */
 	double throttled_s;
+	char memory_folder[PATH_MAX];
 };
 
 /* What is read in each group of a controller. */
@@ -131,9 +132,13 @@ static void lower_cpu(uint64_t *limit, uint64_t quota, uint64_t period)
 
 static void read_memory(struct reading *r, const char *group)
 {
+	const uint64_t before = r->limits->memory_bytes;
+
 	lower(&r->limits->memory_bytes, group, "memory.max");
 	lower(&r->limits->memory_bytes, group, "memory.high");
 	lower(&r->limits->memory_bytes, group, "memory.limit_in_bytes");
+	if (r->limits->memory_bytes < before)
+		snprintf(r->memory_folder, PATH_MAX, "%.*s", PATH_MAX - 1, group);
 }
 
 static void read_cpu(struct reading *r, const char *group)
@@ -252,6 +257,17 @@ void cgroup_limits_read(struct cgroup_limits *limits, const char *root, uint64_t
 	*limits = (struct cgroup_limits){ UINT64_MAX, UINT64_MAX, UINT64_MAX };
 	name_size(r.huge_size, sizeof(r.huge_size), huge_page_bytes);
 	read_mounted(&r);
+}
+
+void cgroup_memory_folder(const char *root, char folder[PATH_MAX])
+{
+	static const struct controller controllers[] = { { "memory", read_memory },
+							 { NULL, NULL } };
+	struct cgroup_limits limits = { .memory_bytes = UINT64_MAX };
+	struct reading r = { .limits = &limits, .root = root, .controllers = controllers };
+
+	read_mounted(&r);
+	memcpy(folder, r.memory_folder, PATH_MAX);
 }
 
 double cgroup_throttled_s(const char *root)

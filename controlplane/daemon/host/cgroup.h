@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_DAEMON_HOST_CGROUP_H
 #define CONTROLPLANE_DAEMON_HOST_CGROUP_H
 
+#include <limits.h>
 #include <stdint.h>
 
 /* The smallest limit of the process' own group and of all above it; UINT64_MAX = none. */
@@ -16,6 +17,9 @@ struct cgroup_limits {
  * limit.
  */
 void cgroup_limits_read(struct cgroup_limits *limits, const char *root, uint64_t huge_page_bytes);
+
+/* Names the folder of the group with the smallest limit of memory. It is empty if none has one. */
+void cgroup_memory_folder(const char *root, char folder[PATH_MAX]);
 
 /* The seconds for which a limit of CPU time has held back this process' group, or the group above it that was held back longest. */
 double cgroup_throttled_s(const char *root);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The most that each part of a node takes, added up. */
+/* Adds up the most that each part of a store takes. A cache measures its parts instead. */
 #include "controlplane/daemon/host/memory_plan.h"
 
 #include <inttypes.h>
@@ -21,6 +21,12 @@
 #define SNAPSHOT_SIZE (4 * MIB)
 /* The least for items, as storage.memory. */
 #define ITEMS_SIZE_MIN (16 * MIB)
+/* A cache's margin takes what its buffers gain before eviction has made room. It has a fixed part,
+ * a share of the limit, and a part for each thread that serves.
+ */
+#define MARGIN_SIZE (8 * MIB)
+#define MARGIN_SHARE 32u
+#define MARGIN_THREAD_SIZE (4 * MIB)
 /* The rest of a control group's limit is for what the kernel charges to it: sockets, page tables, cached files. */
 #define GROUP_PERCENT 95u
 /* The index of the smallest items, with a table that is being replaced, takes less than twice the memory of these items. */
@@ -93,7 +99,7 @@ static uint64_t shared_size_min(const struct options *options)
  * the usual ones get only the room that the limit has left. A partition needs its room only when
  * it has items here, and a small member holds few partitions.
  */
-uint64_t memory_plan_reserve(const struct options *options)
+static uint64_t full_reserve(const struct options *options)
 {
 	const uint64_t all = reserve_for(options, options->storage_partitions);
 	const uint64_t limit = options->node_memory_max;
@@ -107,6 +113,60 @@ uint64_t memory_plan_reserve(const struct options *options)
 	return RTE_MIN(all, room);
 }
 
+/* Items cannot give reserved huge pages back, so a cache on those keeps the full reserve. */
+static bool measures_buffers(const struct options *options)
+{
+	return options->storage_eviction == EVICTION_ON && !options->may_get_huge_pages &&
+	       !memory_plan_needs_huge_pages(options);
+}
+
+/* A node whose buffers are small needs no more margin than a quarter of them. */
+static uint64_t margin_of(const struct options *options)
+{
+	const uint64_t threads = options->data_workers + options_memcached_threads(options);
+	const uint64_t margin = MARGIN_SIZE + options->node_memory_max / MARGIN_SHARE +
+				threads * MARGIN_THREAD_SIZE;
+
+	return RTE_MIN(margin, full_reserve(options) / 4) / MIB * MIB;
+}
+
+uint64_t memory_plan_reserve(const struct options *options)
+{
+	return measures_buffers(options) ? PROGRAM_SIZE + margin_of(options)
+					 : full_reserve(options);
+}
+
+static uint64_t group_limit(const struct host *host)
+{
+	return host->memory_is_limited
+		       ? RTE_MAX(host->memory_bytes / 100 * GROUP_PERCENT / MIB * MIB, MIB)
+		       : 0;
+}
+
+struct memory_gauge_options memory_plan_gauge(const struct options *options,
+					      const struct host *host)
+{
+	if (!options->node_memory_max || !measures_buffers(options))
+		return (struct memory_gauge_options){ 0 };
+	return (struct memory_gauge_options){ .limit_bytes = options->node_memory_max,
+					      .margin_bytes = margin_of(options),
+					      .group_bytes = group_limit(host) };
+}
+
+/* Returns the part of the limit that buffers must be able to get. A cache can delay connections,
+ * but not the growth of its workers' pools. It needs room for half of their worst case, because
+ * they serve different loads.
+ */
+static uint64_t buffers_size_min(const struct options *options)
+{
+	struct options unconnected = *options;
+
+	if (!measures_buffers(options))
+		return full_reserve(options);
+	unconnected.memcached_connections = 0;
+	return RTE_MAX(memory_plan_reserve(options), full_reserve(&unconnected) / 2);
+}
+
 /* A limit that sufficed for release 0.4.0 still does, because the items yield the difference. */
 static uint64_t needed_size(const struct options *options)
 {
@@ -115,7 +175,7 @@ static uint64_t needed_size(const struct options *options)
 		options_listener_count(options) > 0 ? options->memcached_connections : 0;
 	const uint64_t growth = RTE_ALIGN(connections * CONNECTION_GROWTH, MIB);
 
-	return memory_plan_reserve(options) + shared - RTE_MIN(growth, shared / 2);
+	return buffers_size_min(options) + shared - RTE_MIN(growth, shared / 2);
 }
 
 /* Some buffers grow with the limit. */
@@ -178,7 +238,7 @@ static void fit_jobs(struct options *options)
 /* The defaults for moves suit a machine, and would leave a small container nothing for items. */
 static void shrink_defaults(struct options *options)
 {
-	if (options->cluster_listen.port == 0)
+	if (options->cluster_listen.port == 0 || measures_buffers(options))
 		return;
 	while (is_left_out(options, "migration.jobs") && options->migration_jobs > 1 &&
 	       reserves_too_much(options))
@@ -191,14 +251,12 @@ static void shrink_defaults(struct options *options)
 /* A store is left as it is: under a limit it could refuse items that it holds today. */
 static void protect_cache(struct options *options, uint64_t limit)
 {
-	uint64_t reserve;
-
 	if (options->storage_eviction != EVICTION_ON)
 		return;
 	options->node_memory_max = limit;
-	reserve = memory_plan_reserve(options);
-	if (limit < reserve + RTE_MAX(options->storage_memory, shared_size_min(options)) ||
-	    limit >= reserve + (1 + INDEX_PER_ITEMS_MAX) * options->storage_memory)
+	if (limit < buffers_size_min(options) +
+			    RTE_MAX(options->storage_memory, shared_size_min(options)) ||
+	    limit >= full_reserve(options) + (1 + INDEX_PER_ITEMS_MAX) * options->storage_memory)
 		options->node_memory_max = 0;
 }
 
@@ -209,19 +267,18 @@ bool memory_plan_needs_huge_pages(const struct options *options)
 
 void memory_plan_choose_limit(struct options *options, const struct host *host)
 {
-	uint64_t limit = 0;
+	/* Huge pages do not count against a control group's limit of memory. */
+	const uint64_t limit = memory_plan_needs_huge_pages(options) ? 0 : group_limit(host);
 
 	fit_jobs(options);
-	/* Huge pages do not count against a control group's limit of memory. */
-	if (host->memory_is_limited && !memory_plan_needs_huge_pages(options))
-		limit = RTE_MAX(host->memory_bytes / 100 * GROUP_PERCENT / MIB * MIB, MIB);
+	options->may_get_huge_pages =
+		host->huge_pages_free > 0 && options->storage_huge_pages != OPTION_SWITCH_OFF;
 	if (options->node_memory_max == OPTION_MEMORY_AUTO) {
 		options->node_memory_max = limit;
 		if (limit)
 			shrink_defaults(options);
 	} else if (limit && is_left_out(options, "node.memory_max") &&
-		   (host->huge_pages_free == 0 ||
-		    options->storage_huge_pages == OPTION_SWITCH_OFF)) {
+		   !options->may_get_huge_pages) {
 		protect_cache(options, limit);
 	}
 }
@@ -269,16 +326,72 @@ uint32_t memory_plan_apply(struct options *options, FILE *errors)
 	return 0;
 }
 
+/* Halves one of the options that the reserve grows with, and returns its key. It returns NULL if
+ * 'number' is beyond the last of them.
+ */
+static const char *halve(struct options *options, uint32_t number)
+{
+	switch (number) {
+	case 0:
+		options->memcached_connections /= 2;
+		return "tcp.connections";
+	case 1:
+		options->data_workers -= options->data_workers / 2;
+		return "data.workers";
+	case 2:
+		options->memcached_threads = (options_memcached_threads(options) + 1) / 2;
+		return "tcp.threads";
+	case 3:
+		options->storage_value_size_max /= 2;
+		return "storage.value_size_max";
+	case 4:
+		options->migration_ring /= 2;
+		return "migration.ring";
+	case 5:
+		options->admin_extra_memory /= 2;
+		return "admin.extra_memory";
+	default:
+		return NULL;
+	}
+}
+
+void memory_plan_advise(const struct options *options, char *text, size_t size)
+{
+	const uint64_t limit = options->node_memory_max;
+	const uint64_t reserve = reserve_for(options, options->storage_partitions);
+	const char *key, *best = NULL;
+	struct options halved = *options;
+	uint64_t least = reserve;
+
+	text[0] = '\0';
+	/* Items that have all of their storage.memory beside any index would gain nothing. */
+	if (limit == 0 || measures_buffers(options) || reserve <= limit / 3 ||
+	    limit >= reserve + (1 + INDEX_PER_ITEMS_MAX) * options->storage_memory)
+		return;
+	for (uint32_t i = 0; (key = halve(&halved, i)); i++, halved = *options) {
+		const uint64_t smaller = reserve_for(&halved, options->storage_partitions);
+
+		best = smaller < least ? key : best;
+		least = RTE_MIN(least, smaller);
+	}
+	if (best)
+		snprintf(text, size,
+			 "this node reserves %" PRIu64 " of its %" PRIu64 " MiB for buffers, which "
+			 "items cannot use: lower %s, where half of it frees %" PRIu64
+			 " MiB, or give the node more memory",
+			 reserve / MIB, limit / MIB, best, (reserve - least) / MIB);
+}
+
 void memory_plan_warn(const struct options *options, const struct log *log)
 {
 	const uint32_t sessions =
 		options->data_sessions ? options->data_sessions : SESSION_COUNT_DEFAULT;
 	struct dataplane_options dataplane;
 	const uint64_t lacking =
-		reserve_for(options, options->storage_partitions) - memory_plan_reserve(options);
+		reserve_for(options, options->storage_partitions) - full_reserve(options);
 	uint32_t writers;
 
-	if (options->node_memory_max && lacking > 0)
+	if (options->node_memory_max && lacking > 0 && !measures_buffers(options))
 		log_warning(
 			log, "memory",
 			"this node may exceed node.memory_max if it holds most of the partitions: "

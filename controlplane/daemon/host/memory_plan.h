@@ -9,6 +9,7 @@
 #include "controlplane/config/options.h"
 #include "controlplane/daemon/host/host.h"
 #include "controlplane/util/log.h"
+#include "storage/memory/memory_gauge.h"
 
 /* Whether the node cannot start without reserved huge pages. The kind of port must be chosen. */
 bool memory_plan_needs_huge_pages(const struct options *options);
@@ -19,14 +20,28 @@ bool memory_plan_needs_huge_pages(const struct options *options);
  */
 void memory_plan_choose_limit(struct options *options, const struct host *host);
 
-/* What is kept for the program and its buffers. Items and the index share the rest of the limit, which is set. Pure. */
+/* Returns what is kept for the program and its buffers. Items and the index share the rest of the
+ * limit, which is set. A cache on plain pages keeps only a margin and what an idle node needs. Its
+ * items give way when it measures more. Pure.
+ */
 uint64_t memory_plan_reserve(const struct options *options);
+
+/* Returns the options of such a cache's gauge, without the group's folder. Their limit is 0 for any
+ * other node. Pure.
+ */
+struct memory_gauge_options memory_plan_gauge(const struct options *options,
+					      const struct host *host);
 
 /* Fits the number of partitions to the memory, unless an option, a file or a cluster has given it.
  * Where there is a limit: gives storage.memory that rest unless it was set, and reports on 'errors' what does not fit. Returns the
  * number of mistakes. The kind of port must be chosen.
  */
 uint32_t memory_plan_apply(struct options *options, FILE *errors);
+
+/* Writes which option to lower if the reserve takes over a third of the limit, and otherwise an
+ * empty text. Pure.
+ */
+void memory_plan_advise(const struct options *options, char *text, size_t size);
 
 /* Logs a warning if the limit is too low for all partitions, or for all sessions to write. */
 void memory_plan_warn(const struct options *options, const struct log *log);

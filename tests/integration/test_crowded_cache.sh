@@ -1,0 +1,136 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Full caches from the file of `godwitctl init` meet the clients of careless.py, in control groups whose limit the kernel enforces.
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
+# shellcheck source=tests/integration/copies_lib.sh
+. "$(dirname "$0")/copies_lib.sh"
+# shellcheck source=tests/integration/migration_lib.sh
+. "$(dirname "$0")/migration_lib.sh"
+# shellcheck source=tests/integration/production_lib.sh
+. "$(dirname "$0")/production_lib.sh"
+
+HELPER=$TOP/tests/integration/crowded_cache.py
+
+# groups_create NODE...: makes a control group of LIMIT_MIB for each node, as $GROUP/NODE.
+groups_create() {
+	local own node
+	own=$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup)
+	GROUP=/sys/fs/cgroup${own:+/memory$own}/godwit-test-$BASHPID
+	mkdir "$GROUP" 2>/dev/null || skip "cannot make a control group"
+	trap 'case_clean; find "$GROUP" -depth -type d -exec rmdir {} +' EXIT
+	[ -n "$own" ] || echo +memory >"$GROUP/cgroup.subtree_control" || skip "cannot limit the memory of a control group"
+	for node in "$@"; do
+		mkdir "$GROUP/$node"
+		if [ -n "$own" ]; then
+			# Version 1 counts sockets only if they have a limit.
+			echo "${LIMIT_MIB}M" | tee "$GROUP/$node"/memory.{,kmem.tcp.}limit_in_bytes >/dev/null
+		else
+			echo "${LIMIT_MIB}M" >"$GROUP/$node/memory.max"
+		fi || skip "cannot limit the memory of a control group"
+	done
+	python3 -B "$HELPER" watch "$WORK/peak" "${@/#/$GROUP/}" &
+	echo $! >>"$WORK/pids"
+}
+
+# caches_prepare LIMIT-MIB [ARGUMENT...]: prepares the hosts a to d. The arguments are for their nodes.
+caches_prepare() {
+	skip_when_sanitized
+	LIMIT_MIB=$1 PRODUCTION_MODE=cache PRODUCTION_CHANGES='/^  memory: /d' PRODUCTION_HOSTS=(a b c d)
+	PRODUCTION_OPTIONS=(--set node.memory_max=auto --set storage.huge_pages=off)
+	groups_create "${PRODUCTION_HOSTS[@]}"
+	production_prepare "${@:2}"
+}
+
+# cache_launch NODE [ARGUMENT...]: `ip netns exec` hides the control groups, so the node returns to the mounts of this shell.
+cache_launch() {
+	printf '#!/bin/sh\nexec nsenter --mount=/proc/%s/ns/mnt sh -c '\''echo $$ >%s && exec "$@"'\'' sh "%s" "$@"\n' \
+		$$ "$GROUP/$1/cgroup.procs" "$(realpath "$GODWITD")" >"$WORK/in-group-$1"
+	chmod +x "$WORK/in-group-$1"
+	GODWITD=$WORK/in-group-$1 production_launch "$1" --set node.name="$1" "${@:2}"
+}
+
+# fill MIB VALUE-SIZE
+fill() {
+	in_net hub python3 -B "$HELPER" fill 10.77.0.1 "$WORK/secrets" "$@" >"$WORK/output" 2>&1 || fail "the cache was not filled"
+	expect_at_most "evicted items" 1 "$(metric evicted_total)"
+}
+
+# metric NAME: prints its sum at the node a.
+metric() {
+	api a GET /metrics | awk -v name="godwit_$1" '$1 == name || index($1, name "{") == 1 { sum += $2 } END { printf "%.0f\n", sum }'
+}
+
+data_mib() {
+	echo $(($(metric item_bytes) >> 20))
+}
+
+# crowd KIND COUNT: those careless clients come to the node a, and all of them get a connection.
+crowd() {
+	in_net hub python3 -B "$TOP/tests/integration/careless.py" "$1" "$2" 2 10.77.0.1 "$WORK/secrets" >"$WORK/output" 2>&1 || fail "careless.py $*"
+	echo "# $*: peak $(cat "$WORK/peak") MiB, data $(data_mib) MiB, $(cat "$WORK/output")"
+	expect_at_most "clients that have connected" "$2" "$(grep -oP '"connected": \K[0-9]+' "$WORK/output")"
+}
+
+# expect_no_kill NODE...
+expect_no_kill() {
+	local node
+	for node in "$@"; do
+		kill -0 "$(node_pid "$node")" || fail "$node has ended"
+	done
+	echo "# the peak of a group was $(cat "$WORK/peak") of $LIMIT_MIB MiB; connections were delayed $(metric resp_memory_delays_total) times"
+	expect_at_most "the peak of a group in MiB" "$(cat "$WORK/peak")" "$LIMIT_MIB"
+}
+
+# has_room_for MIB: the items of the node a may take so much.
+has_room_for() {
+	[ "$(api a GET /metrics | awk '/^godwit_memory_bytes.*"(data|overhead|free)"/ { sum += $2 } END { printf "%d\n", sum / 2 ^ 20 }')" -ge "$1" ]
+}
+
+test_a_cache_lends_its_memory_to_a_crowd_and_gets_it_back() {
+	caches_prepare 256 --set data.workers=1
+	cache_launch a --set cluster.join=10.77.0.1:7800 --set cluster.expect=1
+	wait_until "$READY_S_MAX" ctl a health --ready >/dev/null 2>&1
+	fill 256 4000
+	echo "# data $(data_mib) MiB"
+	expect_at_most "MiB of data" 140 "$(data_mib)"
+	crowd stalled 600
+	expect_no_kill a
+	wait_until 20 has_room_for 140
+}
+
+# join_beside_crowds WORKERS VALUE-SIZE DATA-MIB: three full caches of 1 GiB get a fourth member while the first crowd is there.
+join_beside_crowds() {
+	local node kind
+	caches_prepare 1024 --set data.workers="$1"
+	for node in a b c; do
+		cache_launch $node
+	done
+	wait_until 60 are_well a b c
+	fill 1400 "$2"
+	echo "# data $(data_mib) MiB"
+	expect_at_most "MiB of data" "$3" "$(data_mib)"
+	(sleep 1 && cache_launch d) &
+	for kind in ${CROWDS:-stalled:1500 stalled_memcached:1500 deaf:1500 slow:1500 stalled_steps:1500 stalled_mget:1500 unfinished:1500 writers:500 \
+		comparisons:10 uploads:250 stalled_http:50}; do
+		crowd "${kind%:*}" "${kind#*:}"
+	done
+	wait_until 120 are_well a b c d
+	expect_no_kill a b c d
+}
+
+test_full_caches_survive_crowds_and_a_join() {
+	join_beside_crowds 1 2400 717
+}
+
+test_full_caches_of_large_values_survive_crowds_and_a_join() {
+	join_beside_crowds 4 1000000 650
+}
+
+test_full_caches_with_eight_workers_survive_crowds_and_a_join() {
+	join_beside_crowds 8 2400 500
+}
+
+run_tests
