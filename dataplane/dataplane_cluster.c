@@ -157,6 +157,11 @@ int dataplane_set_access(struct dataplane *dp, uint32_t partition, enum partitio
 	return 0;
 }
 
+void dataplane_confirm_owner(struct dataplane *dp, uint32_t partition, uint32_t epoch)
+{
+	__atomic_store_n(&dp->shared->confirmed_epochs[partition], epoch, __ATOMIC_RELAXED);
+}
+
 uint64_t dataplane_barrier(const struct dataplane *dp)
 {
 	return dp->route_serial;

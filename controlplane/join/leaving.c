@@ -24,7 +24,7 @@
 #define FOLLOW_MS 200u
 #define TURN_AWAY_MS 300u
 /* This replaces FOLLOW_MS at a node with a port for Redis' cluster clients. Their redirections
- * begin only after RESP_REDIRECT_AFTER_MS, and redis-py reads the map again only after ten of them.
+ * may take RESP_REDIRECT_AFTER_MS to begin, and redis-py reads the map again only after ten of them.
  */
 #define FOLLOW_REDIRECTIONS_MS 5000u
 /* A node that has left ends when gossip has spread that news and its file of votes has it, or after this time. */

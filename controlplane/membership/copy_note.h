@@ -17,7 +17,10 @@ enum copy_note_kind {
 		6, /* new owner: go on with what you have, as this copy; epoch, version */
 	/* former owner: serves no more, take the partition; 'obstacle' is an enum copy_release */
 	COPY_NOTE_RELEASE = 7,
-	COPY_NOTE_WANT = 8, /* target of a move, whose number is 'copy': hand the partition over */
+	/* target of a move, whose number is 'copy': hand the partition over. It has the epoch once the
+	 * target's table has the swap.
+	 */
+	COPY_NOTE_WANT = 8,
 	COPY_NOTE_CANCEL = 9,   /* target of a move: no longer; obstacle */
 	COPY_NOTE_SERVING = 10, /* new owner: epoch */
 	COPY_NOTE_SEARCH =

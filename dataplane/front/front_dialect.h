@@ -441,6 +441,8 @@ uint64_t front_calendar_ms(const struct front_host *host);
 bool front_is_stopping(const struct front_host *host);
 /* Whether requests can be forwarded to the node that has the index 'node' in the routes. */
 bool front_reaches_node(const struct front_host *host, uint16_t node);
+/* Whether the partition's owner in the routes has said that it knows itself to be the owner. */
+bool front_is_owner_confirmed(const struct front_host *host, uint32_t partition);
 /* Returns this node's items of a partition, which may be read during this turn. */
 const struct partition *front_partition(const struct front_host *host, uint32_t partition);
 /* Computes the digest of a key, which no client can predict. */

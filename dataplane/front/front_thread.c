@@ -52,6 +52,12 @@ bool front_reaches_node(const struct front_host *host, uint16_t node)
 	return request_forward_reaches(&front_route(host)->peers[node]);
 }
 
+bool front_is_owner_confirmed(const struct front_host *host, uint32_t partition)
+{
+	return __atomic_load_n(&host->core->shared->confirmed_epochs[partition],
+			       __ATOMIC_RELAXED) == front_route(host)->epochs[partition];
+}
+
 const struct partition *front_partition(const struct front_host *host, uint32_t partition)
 {
 	const struct core_shared *shared = host->core->shared;

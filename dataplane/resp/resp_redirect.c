@@ -125,7 +125,8 @@ static __rte_noinline struct resp_reply redirect(struct resp_session *session, u
 	struct client_endpoint endpoint;
 	struct resp_reply reply;
 
-	if (node == front_route(host)->self || front_now_ms(host) < settled_ms ||
+	if (node == front_route(host)->self ||
+	    (front_now_ms(host) < settled_ms && !front_is_owner_confirmed(host, partition)) ||
 	    is_bound_to_node(session, hash_slot, settled_ms) ||
 	    goes_in_circles(&session->circle, hash_slot, front_now_ms(host)))
 		return resp_nothing();

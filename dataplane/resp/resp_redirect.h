@@ -10,8 +10,9 @@
 
 #include "dataplane/resp/resp_state.h"
 
-/* A node redirects only to an owner that it has known for so long, and forwards until then. Members
- * learn a new owner at different times, and would otherwise send a client back and forth.
+/* A node forwards for so long after it has learned of a new owner, and redirects only then. Members
+ * learn that at different times, and would otherwise send a client back and forth. The wait ends
+ * when the new owner confirms that it knows, which the target of a move tells its source at once.
  */
 #define RESP_REDIRECT_AFTER_MS 250u
 

@@ -366,6 +366,32 @@ QUIET_SCENE(the_owner_serves_while_the_voters_disks_hang, THREE_NODES, WITH_DISK
 	expect_values(sim, target);
 }
 
+static uint32_t confirmed_at(struct sim *sim, uint32_t node)
+{
+	return data_at(sim, node)->node.shared->confirmed_epochs[P];
+}
+
+QUIET_SCENE(the_source_may_redirect_once_the_target_knows_of_the_swap, THREE_NODES, WITH_DISKS)
+{
+	const uint32_t target = begin_slow_swap(sim), epoch = epoch_at(sim, 0, P);
+
+	run_ms(sim, 500);
+	CU_ASSERT(confirmed_at(sim, 0) <= epoch);
+	hang_disks(sim, false);
+	RUN_UNTIL(sim, 1000, confirmed_at(sim, 0) == epoch + 1);
+	CU_ASSERT_EQUAL(owner_at(sim, target, P), sim_node_id(target));
+	CU_ASSERT_NOT_EQUAL(find_server(sim), target);
+	run_to_rest(sim);
+}
+
+QUIET_SCENE(the_source_of_a_single_copy_may_redirect_once_the_target_serves, THREE_NODES)
+{
+	fill(sim);
+	CU_ASSERT_EQUAL(import(sim, 1, P), 0);
+	run_to_rest(sim);
+	CU_ASSERT_EQUAL(confirmed_at(sim, 0), epoch_at(sim, 1, P));
+}
+
 /* The scene's writes count at once, as they do with local acknowledgements. */
 QUIET_SCENE(an_owner_whose_last_writes_do_not_arrive_takes_the_partition_back, THREE_NODES,
 	    WITH_DISKS)
@@ -431,6 +457,8 @@ int main(void)
 		UNIT_TEST(a_move_with_two_copies_is_announced_and_listed_at_both_ends),
 		UNIT_TEST(a_move_says_that_it_waits_for_a_new_backup),
 		UNIT_TEST(the_owner_serves_while_the_voters_disks_hang),
+		UNIT_TEST(the_source_may_redirect_once_the_target_knows_of_the_swap),
+		UNIT_TEST(the_source_of_a_single_copy_may_redirect_once_the_target_serves),
 		UNIT_TEST(an_owner_whose_last_writes_do_not_arrive_takes_the_partition_back),
 		UNIT_TEST(after_a_move_with_one_copy_any_worker_still_answers_reads),
 		UNIT_TEST(a_move_asked_for_by_an_outdated_map_follows_the_new_owner),

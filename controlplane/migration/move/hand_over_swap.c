@@ -5,6 +5,7 @@
  *   owner                                    successor                    voters
  *   BID -----------------------------------> proposes the swap ---------> commit
  *   sees the entry, parks requests           sees the entry, parks requests
+ *   redirects cluster clients <------------- WANT with the new epoch
  *   waits until its backups have all writes
  *   RELEASE -------------------------------> takes no more of its copy
  *   becomes its backup, says READY --------> serves

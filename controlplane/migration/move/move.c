@@ -31,6 +31,10 @@ void move_advance(const struct replica_manager *manager, struct replica *replica
 bool move_hear(struct replica_manager *manager, struct replica *replica, uint64_t from,
 	       const struct copy_note *note)
 {
+	/* These two notes have an epoch only if their sender is its owner. */
+	if ((note->kind == COPY_NOTE_WANT || note->kind == COPY_NOTE_SERVING) && note->epoch != 0)
+		dataplane_confirm_owner(manager->options.dataplane, replica->partition,
+					note->epoch);
 	if (note->kind == COPY_NOTE_WANT || note->kind == COPY_NOTE_CANCEL)
 		move_source_hear(manager, replica, from, note);
 	else if (note->kind == COPY_NOTE_STATUS)

@@ -29,7 +29,8 @@ struct move_target {
 	uint32_t attempt;
 	enum migration_reason obstacle;
 	uint64_t tell_at_ms;
-	uint64_t offered; /* See struct move_source. */
+	uint32_t told_epoch; /* The last WANT had this epoch. */
+	uint64_t offered;    /* See struct move_source. */
 	/* The move last had another phase or more bytes then, or the source said that it is at work. */
 	uint64_t advanced_ms;
 	enum migration_target_state seen_phase;

@@ -80,17 +80,28 @@ bool move_target_is_asking(const struct replica *replica)
 void move_target_ask(struct replica_manager *manager, struct replica *replica)
 {
 	struct move_target *target = &replica->move->target;
+	struct copy_note want = { .kind = COPY_NOTE_WANT,
+				  .partition = replica->partition,
+				  .copy = target->job };
 	uint64_t owner;
 
 	if (target->phase == TARGET_DONE)
 		return;
-	/* The source may learn of a swap later than this node, and must not give the move up. */
-	owner = swap_is_successor(manager, replica) ? replica->held.peer.instance.id
-						    : find_owner(manager, replica);
+	owner = find_owner(manager, replica);
+	/* The source may learn of a swap later than this node, and must not give the move up. It also
+	 * hears at once that this node knows the new epoch, because it may then redirect its clients.
+	 */
+	if (swap_is_successor(manager, replica)) {
+		owner = replica->held.peer.instance.id;
+		want.epoch = replica->held.first.epoch + 1;
+	}
+	if (want.epoch != target->told_epoch)
+		target->tell_at_ms = 0;
+	target->told_epoch = want.epoch;
 	/* A node that has just started does not ask yet, because it would decline the copy. */
 	if (owner != manager->self.id && (manager->is_able || !replica_is(replica, MANAGER_IDLE)) &&
 	    manager_is_due(manager, &target->tell_at_ms, MANAGER_REPEAT_MS))
-		manager_say(manager, owner, COPY_NOTE_WANT, replica, target->job);
+		manager_tell(manager, owner, &want);
 }
 
 void move_target_hear(const struct replica_manager *manager, struct replica *replica,

@@ -32,6 +32,20 @@ static void a_new_owner_is_named_when_all_members_know_it(void)
 	end(story);
 }
 
+static void a_new_owner_that_has_confirmed_its_epoch_is_named_at_once(void)
+{
+	struct story *story = begin_after_move();
+	uint32_t *confirmed =
+		&story->host.core->shared
+			 ->confirmed_epochs[wire_slot_partition(7629, UNIT_CLUSTER_PARTITIONS)];
+
+	*confirmed = 2;
+	check(story, "INCR k\n", ":1 ");
+	*confirmed = 3;
+	check(story, "MULTI\nINCR k\nEXEC\nINCR k\n", "+OK +QUEUED *1 :2 " MOVED);
+	end(story);
+}
+
 static void a_move_fails_no_transaction(void)
 {
 	struct story *story = begin_after_move();
@@ -59,6 +73,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_new_owner_is_named_when_all_members_know_it),
+		UNIT_TEST(a_new_owner_that_has_confirmed_its_epoch_is_named_at_once),
 		UNIT_TEST(a_move_fails_no_transaction),
 		UNIT_TEST(only_a_client_that_goes_in_circles_is_served),
 		{ NULL, NULL },
