@@ -27,10 +27,11 @@
 /* A shard is poor if it lacks this part of its share. */
 #define POOR_SHARE 8u
 
-/* A cache frees so many bytes of slabs at a time, also without writes, while the items owe memory
- * to replication streams or an index.
+/* While the items owe memory to others, a shard frees its part of the debt, also without writes.
+ * These bounds hold for the slabs that it frees at a time.
  */
-#define DEBT_STEP_BYTES (4 * (uint64_t)ITEM_SLAB_SIZE)
+#define DEBT_STEP_BYTES_MIN (4 * (uint64_t)ITEM_SLAB_SIZE)
+#define DEBT_STEP_BYTES_MAX (32 * (uint64_t)ITEM_SLAB_SIZE)
 
 /* Every so often the reserve shrinks by a share. */
 #define SHRINK_PERIOD_MS 1000u
@@ -72,7 +73,7 @@ uint32_t eviction_slabs_wanted(const struct eviction_reserve *reserve,
 			       const struct eviction_memory *memory)
 {
 	uint64_t gift = MAX(memory->share / GIVE_SHARE, ITEM_SLAB_SIZE);
-	uint64_t bytes = reserve->slab_bytes;
+	uint64_t bytes = MAX(reserve->slab_bytes, MIN(reserve->debt_bytes, DEBT_STEP_BYTES_MAX));
 
 	if (memory->held > memory->share + gift)
 		bytes = MAX(bytes, gift);
@@ -127,13 +128,13 @@ uint64_t eviction_deficit(struct eviction_reserve *reserve, const struct evictio
 }
 
 /* A debt takes every slab that becomes free, so the reserve grows far beyond what writes need. */
-void eviction_note_debt(struct eviction_reserve *reserve, bool is_in_debt)
+void eviction_note_debt(struct eviction_reserve *reserve, uint64_t debt_bytes)
 {
-	if (is_in_debt)
-		reserve->slab_bytes = MAX(reserve->slab_bytes, DEBT_STEP_BYTES);
-	else if (reserve->was_in_debt)
+	if (debt_bytes > 0)
+		reserve->slab_bytes = MAX(reserve->slab_bytes, DEBT_STEP_BYTES_MIN);
+	else if (reserve->debt_bytes > 0)
 		reserve->slab_bytes = reserve->block_bytes = 0;
-	reserve->was_in_debt = is_in_debt;
+	reserve->debt_bytes = debt_bytes;
 }
 
 static void want_blocks(struct eviction_reserve *reserve, const struct eviction_memory *memory)

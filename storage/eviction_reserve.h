@@ -25,7 +25,7 @@ struct eviction_reserve {
 	uint64_t grown_at_period; /* grace periods there had been when the blocks last grew */
 	uint64_t grown_at_slabs;  /* slabs that had been taken when the slabs last grew */
 	uint64_t shrunk_at_ms;
-	bool was_in_debt;
+	uint64_t debt_bytes; /* see eviction_note_debt() */
 };
 
 /* Memory of a shard, in bytes. */
@@ -49,8 +49,8 @@ uint64_t eviction_deficit(struct eviction_reserve *reserve, const struct evictio
 uint32_t eviction_slabs_wanted(const struct eviction_reserve *reserve,
 			       const struct eviction_memory *memory);
 
-/* Tells whether the items owe memory to others. Called before eviction_deficit(). */
-void eviction_note_debt(struct eviction_reserve *reserve, bool is_in_debt);
+/* Tells the shard's part of what the items owe to others. Called before eviction_deficit(). */
+void eviction_note_debt(struct eviction_reserve *reserve, uint64_t debt_bytes);
 
 /* A request found no memory. Returns whether to evict at once. */
 bool eviction_note_shortage(struct eviction_reserve *reserve, const struct eviction_memory *memory,

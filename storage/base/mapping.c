@@ -5,9 +5,14 @@
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/param.h>
 #include <sys/resource.h>
+
+#ifndef MADV_COLLAPSE
+#define MADV_COLLAPSE 25
+#endif
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static CDS_LIST_HEAD(mappings);
@@ -131,6 +136,18 @@ void mapping_use_huge_pages(uint8_t *start, size_t size)
 void mapping_use_small_pages(uint8_t *start, size_t size)
 {
 	advise_within(start, size, MAPPING_PAGE_SIZE, MADV_NOHUGEPAGE);
+}
+
+void mapping_join_pages(uint8_t *start, size_t size)
+{
+	FILE *file = fopen("/sys/kernel/mm/transparent_hugepage/enabled", "re");
+	char line[64];
+	const bool is_off = file && fgets(line, sizeof(line), file) && strstr(line, "[never]");
+
+	if (file)
+		fclose(file);
+	if (!is_off) /* the kernel ignores that setting for this advice */
+		advise_within(start, size, MAPPING_HUGE_PAGE_SIZE, MADV_COLLAPSE);
 }
 
 void mapping_discard(uint8_t *start, size_t size)

@@ -44,6 +44,11 @@ size_t mapping_resident_bytes(const void *start, size_t size);
 void mapping_use_huge_pages(uint8_t *start, size_t size);
 void mapping_use_small_pages(uint8_t *start, size_t size);
 
+/* Copies the small pages of the range into huge ones now, unless the system has turned transparent
+ * huge pages off. Others may be writing there. A kernel before 6.1 refuses, and does it in time.
+ */
+void mapping_join_pages(uint8_t *start, size_t size);
+
 /* Makes the range resident without changing it: others may be writing there. */
 void mapping_touch(uint8_t *start, size_t size);
 

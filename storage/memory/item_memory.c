@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The memory of one node's items: one mapped region, a lock-free stack of free slabs. */
+/* The memory of one node's items: one mapped region, whose lowest free slab is lent first. */
 #include "storage/memory/item_memory.h"
 
 #include <assert.h>
@@ -11,12 +11,20 @@
 #include "storage/eviction_pace.h"
 #include "storage/base/mapping.h"
 #include "storage/memory/resident_range.h"
+#include "storage/memory/slab_set.h"
 
 /* Bytes of slabs kept resident ahead of the cores: see struct resident_range. */
 #define SLABS_LEAD MAPPING_HUGE_PAGE_SIZE
 /* Slabs of the overdraft: 256 MiB, for the largest values of 16 owners at once. They take address space, and no memory until they are used. */
 #define OVERDRAFT_SLABS 4096u
-#define SLAB_COUNT_MAX (UINT32_MAX - 1 - OVERDRAFT_SLABS) /* number + 1 fits 32 bits */
+#define SLAB_COUNT_MAX (UINT32_MAX - 1 - OVERDRAFT_SLABS) /* no number is SLAB_SET_NONE */
+#define SLABS_PER_PAGE ((uint32_t)(MAPPING_HUGE_PAGE_SIZE / ITEM_SLAB_SIZE))
+
+/* A debt leaves so many free slabs below the end to the pools, which move items into them. It does
+ * that only until so many calls of housekeeping in a row, each about a millisecond, have got nothing.
+ */
+#define WAITING_SLABS_MAX 64u
+#define WAITING_CALLS_MAX 20u
 
 struct item_memory {
 	struct item_slab *slabs;
@@ -27,19 +35,17 @@ struct item_memory {
 	uint32_t slab_count;
 	bool huge_pages;
 
-	/* Shared by the cores. 'free_top' is tag << 32 | slab number + 1; the tag changes with each
-	 * exchange, so that a top taken and given back meanwhile is not mistaken for an unchanged
-	 * one.
-	 */
-	_Alignas(64) uint64_t free_top;
-	uint64_t untouched; /* end << 32 | first: these slabs were never lent. Those after them are set aside */
-	uint32_t slabs_free;
-	uint32_t slabs_aside;     /* written by housekeeping alone */
-	uint32_t slabs_unpaid;    /* likewise: they should be aside too, but none were free */
+	struct slab_set free;
+	/* These slabs are not resident. Those of the overdraft begin here, and return here. */
+	struct slab_set aside;
+
+	/* Shared by the cores. */
+	_Alignas(64) uint32_t slabs_free; /* without those of the overdraft */
+	uint32_t touched;         /* no slab from here on is lent, or has been written */
+	uint32_t end;             /* written by housekeeping alone */
+	uint32_t slabs_aside;     /* likewise; without those of the overdraft */
+	uint32_t slabs_unpaid;    /* likewise: they should be aside too */
 	uint32_t slabs_overdrawn; /* lent, of the overdraft */
-	uint32_t overdraft_touched; /* so many of its slabs were ever lent */
-	uint64_t overdraft_top;     /* a stack like 'free_top', of its slabs that are not resident */
-	uint64_t returned_top;      /* and one of those that are */
 
 	_Alignas(64) struct eviction_node_pace pace;
 
@@ -50,8 +56,13 @@ struct item_memory {
 	size_t spare_left;  /* of those, now; naturally atomic */
 	size_t borrowed_bytes;
 	int64_t returning_bytes;  /* naturally atomic */
-	uint32_t aside_first;     /* of slabs that were lent before: number + 1, 0 = none */
-	uint32_t aside_scattered; /* their count; naturally atomic */
+	/* All slabs from here on are aside. Those that are aside below it are holes. */
+	uint32_t top;
+	uint32_t hole_count; /* naturally atomic */
+	/* A slab in each of these huge pages has been aside, so they may consist of small pages. */
+	struct slab_set broken_pages;
+	uint32_t waiting_calls;
+	bool has_news;
 };
 
 static size_t slabs_for(size_t limit_bytes)
@@ -127,6 +138,19 @@ static size_t spare_bytes(const struct item_memory_options *options)
 	return options->shared_bytes - MIN(options->shared_bytes, options->limit_bytes);
 }
 
+static bool make_sets(struct item_memory *memory)
+{
+	const uint32_t count = memory->slab_count;
+
+	if (!slab_set_init(&memory->free, count + OVERDRAFT_SLABS) ||
+	    !slab_set_init(&memory->aside, count + OVERDRAFT_SLABS) ||
+	    !slab_set_init(&memory->broken_pages, count / SLABS_PER_PAGE + 1))
+		return false;
+	slab_set_add(&memory->free, 0, count);
+	slab_set_add(&memory->aside, count, count + OVERDRAFT_SLABS);
+	return true;
+}
+
 int item_memory_create(struct item_memory **memory_out, const struct item_memory_options *options)
 {
 	size_t slab_count = slabs_for(options->limit_bytes);
@@ -141,13 +165,14 @@ int item_memory_create(struct item_memory **memory_out, const struct item_memory
 	*memory = (struct item_memory){
 		.slab_count = (uint32_t)slab_count,
 		.shared_bytes = options->shared_bytes,
-		.untouched = (uint64_t)slab_count << 32,
+		.end = (uint32_t)slab_count,
+		.top = (uint32_t)slab_count,
 		.slabs_free = (uint32_t)slab_count,
 		.spare_bytes = spare_bytes(options),
 		.spare_left = spare_bytes(options),
 	};
-	if (map_region(memory, options) < 0) {
-		free(memory);
+	if (map_region(memory, options) < 0 || !make_sets(memory)) {
+		item_memory_destroy(memory);
 		return -ENOMEM;
 	}
 	if (options->shared_bytes != 0 && options->shared_bytes < options->limit_bytes)
@@ -163,6 +188,9 @@ void item_memory_destroy(struct item_memory *memory)
 	assert(memory->slabs_free + memory->slabs_aside == memory->slab_count);
 	assert(memory->slabs_overdrawn == 0);
 	mapping_fini(&memory->plain);
+	slab_set_fini(&memory->free);
+	slab_set_fini(&memory->aside);
+	slab_set_fini(&memory->broken_pages);
 	free(memory);
 }
 
@@ -171,7 +199,7 @@ void item_memory_stats(const struct item_memory *memory, struct item_memory_stat
 	size_t resident = resident_range_bytes(&memory->resident_blocks) +
 			  resident_range_bytes(&memory->resident_headers);
 	size_t discarded =
-		(size_t)__atomic_load_n(&memory->aside_scattered, __ATOMIC_RELAXED) * ITEM_SLAB_SIZE;
+		(size_t)__atomic_load_n(&memory->hole_count, __ATOMIC_RELAXED) * ITEM_SLAB_SIZE;
 
 	*stats = (struct item_memory_stats){
 		.limit_bytes = memory->slab_count * (size_t)ITEM_SLAB_SIZE,
@@ -184,187 +212,141 @@ void item_memory_stats(const struct item_memory *memory, struct item_memory_stat
 	};
 }
 
-/* A core that lost the race for the top reads 'next_free' of a slab that another holds by now: the
- * header is always mapped, the value is not used because the tag has changed.
- */
-static struct item_slab *pop(struct item_memory *memory, uint64_t *stack)
+/* Takes a slab below 'end'. 'slabs_free' is lowered after a take and raised before a give: never too low. */
+static struct item_slab *take_free(struct item_memory *memory, uint32_t end)
 {
-	uint64_t top = __atomic_load_n(stack, __ATOMIC_ACQUIRE);
+	const uint32_t number = slab_set_take_lowest(&memory->free, 0, end);
+	uint32_t touched = __atomic_load_n(&memory->touched, __ATOMIC_RELAXED);
 
-	while ((uint32_t)top != 0) {
-		struct item_slab *slab = &memory->slabs[(uint32_t)top - 1];
-		uint64_t tag = (top >> 32) + 1;
-		uint64_t next = tag << 32 | __atomic_load_n(&slab->next_free, __ATOMIC_RELAXED);
-
-		if (__atomic_compare_exchange_n(stack, &top, next, false, __ATOMIC_ACQUIRE,
-						__ATOMIC_ACQUIRE))
-			return slab;
-	}
-	return NULL;
-}
-
-static void push(struct item_memory *memory, uint64_t *stack, struct item_slab *slab)
-{
-	uint64_t number = (uint64_t)(slab - memory->slabs);
-	uint64_t top = __atomic_load_n(stack, __ATOMIC_RELAXED);
-	uint64_t next;
-
-	do {
-		__atomic_store_n(&slab->next_free, (uint32_t)top, __ATOMIC_RELAXED);
-		next = ((top >> 32) + 1) << 32 | (number + 1);
-	} while (!__atomic_compare_exchange_n(stack, &top, next, false, __ATOMIC_RELEASE,
-					      __ATOMIC_RELAXED));
-}
-
-static struct item_slab *take_untouched(struct item_memory *memory)
-{
-	uint64_t untouched = __atomic_load_n(&memory->untouched, __ATOMIC_RELAXED);
-
-	while ((uint32_t)untouched < untouched >> 32) {
-		if (__atomic_compare_exchange_n(&memory->untouched, &untouched, untouched + 1,
-						false, __ATOMIC_ACQUIRE, __ATOMIC_RELAXED))
-			return &memory->slabs[(uint32_t)untouched];
-	}
-	return NULL;
-}
-
-/* 'slabs_free' is lowered after a take and raised before a give: never too low. */
-static struct item_slab *take_free(struct item_memory *memory)
-{
-	struct item_slab *slab = pop(memory, &memory->free_top);
-
-	if (!slab)
-		slab = take_untouched(memory);
-	if (slab)
-		__atomic_fetch_sub(&memory->slabs_free, 1, __ATOMIC_RELAXED);
-	return slab;
+	if (number == SLAB_SET_NONE)
+		return NULL;
+	__atomic_fetch_sub(&memory->slabs_free, 1, __ATOMIC_RELAXED);
+	while (touched <= number &&
+	       !__atomic_compare_exchange_n(&memory->touched, &touched, number + 1, false,
+					    __ATOMIC_RELAXED, __ATOMIC_RELAXED))
+		;
+	return &memory->slabs[number];
 }
 
 /* One free slab stays free for each that is overdrawn. Else the items could grow by every slab that was ever borrowed. */
-struct item_slab *item_memory_take(struct item_memory *memory)
+static uint32_t slabs_available(const struct item_memory *memory)
 {
-	uint32_t overdrawn = __atomic_load_n(&memory->slabs_overdrawn, __ATOMIC_RELAXED);
+	const uint32_t overdrawn = __atomic_load_n(&memory->slabs_overdrawn, __ATOMIC_RELAXED);
+	const uint32_t free_count = item_memory_slabs_free(memory);
 
-	return item_memory_slabs_free(memory) > overdrawn ? take_free(memory) : NULL;
+	return free_count - MIN(free_count, overdrawn);
 }
 
-static struct item_slab *take_of_overdraft(struct item_memory *memory)
+struct item_slab *item_memory_take(struct item_memory *memory)
 {
-	struct item_slab *slab = pop(memory, &memory->returned_top);
-	uint32_t touched = __atomic_load_n(&memory->overdraft_touched, __ATOMIC_RELAXED);
+	return slabs_available(memory) > 0 ? take_free(memory, item_memory_end(memory)) : NULL;
+}
 
-	if (!slab)
-		slab = pop(memory, &memory->overdraft_top);
-	while (!slab && touched < OVERDRAFT_SLABS) {
-		if (__atomic_compare_exchange_n(&memory->overdraft_touched, &touched, touched + 1,
-						false, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
-			slab = &memory->slabs[memory->slab_count + touched];
-	}
-	if (slab)
-		__atomic_fetch_add(&memory->slabs_overdrawn, 1, __ATOMIC_RELAXED);
-	return slab;
+static uint32_t take_of_overdraft(const struct item_memory *memory, struct slab_set *set)
+{
+	return slab_set_take_lowest(set, memory->slab_count, memory->slab_count + OVERDRAFT_SLABS);
 }
 
 struct item_slab *item_memory_overdraw(struct item_memory *memory)
 {
-	struct item_slab *slab = take_free(memory);
+	struct item_slab *slab = take_free(memory, memory->slab_count);
+	uint32_t number;
 
-	return slab ? slab : take_of_overdraft(memory);
+	if (slab)
+		return slab;
+	number = take_of_overdraft(memory, &memory->free);
+	if (number == SLAB_SET_NONE)
+		number = take_of_overdraft(memory, &memory->aside);
+	if (number == SLAB_SET_NONE)
+		return NULL;
+	__atomic_fetch_add(&memory->slabs_overdrawn, 1, __ATOMIC_RELAXED);
+	return &memory->slabs[number];
 }
 
 void item_memory_give(struct item_memory *memory, struct item_slab *slab)
 {
-	uint64_t number = (uint64_t)(slab - memory->slabs);
+	const uint32_t number = (uint32_t)(slab - memory->slabs);
 
-	assert(number < (uint64_t)memory->slab_count + OVERDRAFT_SLABS);
-	if (number < memory->slab_count) {
+	assert(number < memory->slab_count + OVERDRAFT_SLABS);
+	if (number < memory->slab_count)
 		__atomic_fetch_add(&memory->slabs_free, 1, __ATOMIC_RELAXED);
-		push(memory, &memory->free_top, slab);
-	} else {
+	else
 		__atomic_fetch_sub(&memory->slabs_overdrawn, 1, __ATOMIC_RELAXED);
-		push(memory, &memory->returned_top, slab);
-	}
+	slab_set_add(&memory->free, number, number + 1);
 }
 
-static uint8_t *blocks_of(const struct item_memory *memory, const struct item_slab *slab)
+static size_t bytes_of(uint32_t slabs)
 {
-	return memory->blocks + (size_t)(slab - memory->slabs) * ITEM_SLAB_SIZE;
+	return (size_t)slabs * ITEM_SLAB_SIZE;
 }
 
 /* --- Borrowing --- */
 
-static uint32_t untouched_count(const struct item_memory *memory)
+/* Returns the lowest slab that is aside, or the first one of the overdraft. */
+static uint32_t lowest_aside(const struct item_memory *memory)
 {
-	uint64_t untouched = __atomic_load_n(&memory->untouched, __ATOMIC_RELAXED);
-
-	return (uint32_t)(untouched >> 32) - (uint32_t)untouched;
+	return MIN(slab_set_lowest(&memory->aside, 0, memory->slab_count), memory->slab_count);
 }
 
-/* Takes up to 'count' of the slabs that were never lent, from their end. Returns how many. */
-static uint32_t set_aside_untouched(struct item_memory *memory, uint32_t count)
+/* Huge pages are wished for only below the lowest slab that is aside, or the kernel would fill the holes. */
+static void note_aside(struct item_memory *memory, uint32_t aside_count)
 {
-	uint64_t untouched = __atomic_load_n(&memory->untouched, __ATOMIC_RELAXED);
-	uint64_t taken;
-
-	do {
-		taken = MIN(count, (untouched >> 32) - (uint32_t)untouched);
-	} while (!__atomic_compare_exchange_n(&memory->untouched, &untouched,
-					      untouched - (taken << 32), false, __ATOMIC_RELAXED,
-					      __ATOMIC_RELAXED));
-	__atomic_fetch_sub(&memory->slabs_free, (uint32_t)taken, __ATOMIC_RELAXED);
-	resident_range_resize(&memory->resident_blocks, ((untouched >> 32) - taken) * ITEM_SLAB_SIZE);
-	return (uint32_t)taken;
+	resident_range_resize(&memory->resident_blocks, bytes_of(lowest_aside(memory)));
+	while (memory->top > 0 && slab_set_has(&memory->aside, memory->top - 1))
+		memory->top--;
+	/* No core raises it meanwhile, because none can take a slab from 'top' on. */
+	if (__atomic_load_n(&memory->touched, __ATOMIC_RELAXED) > memory->top)
+		__atomic_store_n(&memory->touched, memory->top, __ATOMIC_RELAXED);
+	__atomic_store_n(&memory->slabs_aside, aside_count, __ATOMIC_RELAXED);
+	__atomic_store_n(&memory->hole_count, aside_count - (memory->slab_count - memory->top),
+			 __ATOMIC_RELAXED);
+	memory->has_news = true;
 }
 
-/* The same for free slabs anywhere. A part of a reserved huge page cannot be given back. Nor may the kernel make a transparent one of
- * the holes, so it makes none any more.
- */
-static uint32_t set_aside_scattered(struct item_memory *memory, uint32_t count)
+/* The slabs from 'first' to 'end' have left the free ones. Reserved huge pages stay, because one that is given back may not be had again. */
+static void set_run_aside(struct item_memory *memory, uint32_t first, uint32_t end)
 {
-	uint32_t taken = 0;
-
-	for (; taken < count && !memory->huge_pages; taken++) {
-		struct item_slab *slab = item_memory_take(memory);
-
-		if (!slab)
-			break;
-		resident_range_forgo_huge_pages(&memory->resident_blocks);
-		mapping_discard(blocks_of(memory, slab), ITEM_SLAB_SIZE);
-		__atomic_store_n(&slab->next_free, memory->aside_first, __ATOMIC_RELAXED);
-		memory->aside_first = (uint32_t)(slab - memory->slabs) + 1;
-		__atomic_fetch_add(&memory->aside_scattered, 1, __ATOMIC_RELAXED);
-	}
-	return taken;
-}
-
-/* Returns how many it has got. */
-static uint32_t set_aside(struct item_memory *memory, uint32_t count)
-{
-	uint32_t taken = set_aside_untouched(memory, count);
-
-	taken += set_aside_scattered(memory, count - taken);
-	__atomic_fetch_add(&memory->slabs_aside, taken, __ATOMIC_RELAXED);
-	return taken;
-}
-
-static void bring_back(struct item_memory *memory, uint32_t count)
-{
-	uint64_t end = __atomic_load_n(&memory->untouched, __ATOMIC_RELAXED) >> 32;
-
-	__atomic_fetch_sub(&memory->slabs_aside, count, __ATOMIC_RELAXED);
-	for (; count > 0 && memory->aside_first != 0; count--) {
-		struct item_slab *slab = &memory->slabs[memory->aside_first - 1];
-
-		memory->aside_first = __atomic_load_n(&slab->next_free, __ATOMIC_RELAXED);
-		mapping_touch(blocks_of(memory, slab), ITEM_SLAB_SIZE);
-		__atomic_fetch_sub(&memory->aside_scattered, 1, __ATOMIC_RELAXED);
-		item_memory_give(memory, slab);
-	}
-	if (count == 0)
+	__atomic_fetch_sub(&memory->slabs_free, end - first, __ATOMIC_RELAXED);
+	slab_set_add(&memory->aside, first, end);
+	note_aside(memory, memory->slabs_aside + (end - first));
+	if (memory->huge_pages)
 		return;
-	resident_range_resize(&memory->resident_blocks, (end + count) * ITEM_SLAB_SIZE);
-	__atomic_fetch_add(&memory->slabs_free, count, __ATOMIC_RELAXED);
-	__atomic_fetch_add(&memory->untouched, (uint64_t)count << 32, __ATOMIC_RELEASE);
+	mapping_discard(memory->blocks + bytes_of(first), bytes_of(end - first));
+	resident_range_forget(&memory->resident_blocks, bytes_of(memory->top));
+	slab_set_add(&memory->broken_pages, first / SLABS_PER_PAGE, (end - 1) / SLABS_PER_PAGE + 1);
+}
+
+/* Sets aside up to 'count' free slabs from 'floor' on, the highest first. Returns how many. */
+static uint32_t set_aside(struct item_memory *memory, uint32_t floor, uint32_t count)
+{
+	uint32_t taken = 0, first = memory->top, last;
+
+	/* In reserved huge pages, only a slab that was never used saves memory. */
+	if (memory->huge_pages)
+		floor = __atomic_load_n(&memory->touched, __ATOMIC_RELAXED);
+	while (taken < count &&
+	       (last = slab_set_highest(&memory->free, floor, first)) != SLAB_SET_NONE) {
+		first = last + 1;
+		for (; taken < count && first > floor && slab_set_remove(&memory->free, first - 1);
+		     first--)
+			taken++;
+		if (first <= last)
+			set_run_aside(memory, first, last + 1);
+	}
+	return taken;
+}
+
+/* Frees the lowest slab that is aside. Housekeeping makes those from 'top' on resident when they are needed. */
+static void bring_back(struct item_memory *memory)
+{
+	const uint32_t number = lowest_aside(memory);
+
+	slab_set_remove(&memory->aside, number);
+	if (number < memory->top)
+		mapping_touch(memory->blocks + bytes_of(number), ITEM_SLAB_SIZE);
+	else
+		memory->top++;
+	item_memory_give(memory, &memory->slabs[number]);
 }
 
 /* Slabs that must be aside when so much is borrowed. */
@@ -373,15 +355,28 @@ static size_t slabs_owed(const struct item_memory *memory, size_t borrowed_bytes
 	return slabs_for(borrowed_bytes - MIN(borrowed_bytes, memory->spare_bytes));
 }
 
+/* Moves the end, sets aside what is free beyond it, and brings back as many slabs as are aside in excess. */
 static void note_borrowed(struct item_memory *memory, size_t borrowed_bytes)
 {
-	size_t owed = slabs_owed(memory, borrowed_bytes);
+	const uint32_t owed = (uint32_t)slabs_owed(memory, borrowed_bytes);
+	const uint32_t end = memory->slab_count - MIN(memory->slab_count, owed);
 
 	memory->borrowed_bytes = borrowed_bytes;
-	if (memory->slabs_aside > owed)
-		bring_back(memory, memory->slabs_aside - (uint32_t)owed);
-	__atomic_store_n(&memory->slabs_unpaid, (uint32_t)owed - memory->slabs_aside,
-			 __ATOMIC_RELAXED);
+	if (!memory->huge_pages && end != memory->end) {
+		__atomic_store_n(&memory->end, end, __ATOMIC_RELAXED);
+		memory->has_news = true;
+	}
+	if (set_aside(memory, end, memory->huge_pages ? owed - MIN(owed, memory->slabs_aside)
+						      : UINT32_MAX) > 0)
+		memory->waiting_calls = 0;
+	if (memory->slabs_aside > owed) {
+		for (uint32_t count = memory->slabs_aside; count > owed; count--)
+			bring_back(memory);
+		note_aside(memory, owed);
+	}
+	if (memory->slabs_unpaid != owed - memory->slabs_aside)
+		__atomic_store_n(&memory->slabs_unpaid, owed - memory->slabs_aside,
+				 __ATOMIC_RELAXED);
 	__atomic_store_n(&memory->spare_left,
 			 memory->spare_bytes - MIN(memory->spare_bytes, borrowed_bytes),
 			 __ATOMIC_RELAXED);
@@ -389,29 +384,34 @@ static void note_borrowed(struct item_memory *memory, size_t borrowed_bytes)
 
 bool item_memory_borrow(struct item_memory *memory, size_t bytes)
 {
-	uint32_t taken = 0;
 	size_t missing;
+	bool is_lent;
 
 	if (memory->spare_bytes == SIZE_MAX)
 		return true;
 	missing = slabs_owed(memory, memory->borrowed_bytes + bytes) - memory->slabs_aside;
-	if (missing > item_memory_slabs_free(memory) ||
-	    (memory->huge_pages && missing > untouched_count(memory)))
-		return false;
-	if (missing > 0)
-		taken = set_aside(memory, (uint32_t)missing);
-	if (taken < missing) { /* cores were faster */
-		bring_back(memory, taken);
-		return false;
-	}
-	note_borrowed(memory, memory->borrowed_bytes + bytes);
-	return true;
+	is_lent = missing <= slabs_available(memory) &&
+		  set_aside(memory, 0, (uint32_t)missing) == missing; /* cores may be faster */
+	note_borrowed(memory, memory->borrowed_bytes + (is_lent ? bytes : 0));
+	return is_lent;
+}
+
+/* Takes free slabs below the end for the debt, except those that it leaves to the pools. */
+static void make_holes(struct item_memory *memory)
+{
+	const uint32_t payable = MIN(memory->slabs_unpaid, slabs_available(memory));
+	const uint32_t left = memory->waiting_calls < WAITING_CALLS_MAX ? WAITING_SLABS_MAX : 0;
+
+	if (payable > left && set_aside(memory, 0, payable - left) > 0)
+		note_borrowed(memory, memory->borrowed_bytes);
 }
 
 void item_memory_borrow_anyway(struct item_memory *memory, size_t bytes)
 {
-	if (!item_memory_borrow(memory, bytes))
-		note_borrowed(memory, memory->borrowed_bytes + bytes);
+	if (memory->spare_bytes == SIZE_MAX)
+		return;
+	note_borrowed(memory, memory->borrowed_bytes + bytes);
+	make_holes(memory);
 }
 
 void item_memory_repay(struct item_memory *memory, size_t bytes)
@@ -432,31 +432,72 @@ bool item_memory_is_returning(const struct item_memory *memory)
 
 bool item_memory_is_in_debt(const struct item_memory *memory)
 {
-	return __atomic_load_n(&memory->slabs_unpaid, __ATOMIC_RELAXED) > 0;
+	return item_memory_debt_bytes(memory) > 0;
+}
+
+size_t item_memory_debt_bytes(const struct item_memory *memory)
+{
+	return bytes_of(__atomic_load_n(&memory->slabs_unpaid, __ATOMIC_RELAXED));
 }
 
 /* Brings the process back within its limits: the kernel gets the pages of the overdraft, and slabs are set aside for what was borrowed without. */
 static void settle_debts(struct item_memory *memory)
 {
-	for (struct item_slab *slab; (slab = pop(memory, &memory->returned_top));) {
-		mapping_discard(blocks_of(memory, slab), ITEM_SLAB_SIZE);
-		push(memory, &memory->overdraft_top, slab);
+	for (uint32_t number; (number = take_of_overdraft(memory, &memory->free)) != SLAB_SET_NONE;) {
+		mapping_discard(memory->blocks + bytes_of(number), ITEM_SLAB_SIZE);
+		slab_set_add(&memory->aside, number, number + 1);
 	}
-	if (memory->slabs_unpaid == 0)
-		return;
-	/* A full cache has only a few free slabs at a time, so it pays in parts. */
-	set_aside(memory, memory->slabs_unpaid);
-	note_borrowed(memory, memory->borrowed_bytes);
+	if (memory->slabs_unpaid > 0 || memory->hole_count > 0)
+		note_borrowed(memory, memory->borrowed_bytes);
+	if (memory->slabs_unpaid == 0) {
+		memory->waiting_calls = 0;
+	} else if (memory->waiting_calls < WAITING_CALLS_MAX && slabs_available(memory) > 0) {
+		memory->waiting_calls++;
+		memory->has_news = true;
+	}
+	make_holes(memory);
+}
+
+/* Makes one huge page again of a broken one that is whole and resident. The last whole page before
+ * a slab that is aside stays as it is, because the next small loan would break it again.
+ */
+static bool join_broken_page(struct item_memory *memory)
+{
+	const struct resident_range *range = &memory->resident_blocks;
+	const size_t margin = memory->slabs_aside > 0 ? MAPPING_HUGE_PAGE_SIZE : 0;
+	const size_t size = MIN(range->resident, range->size - MIN(range->size, margin));
+	const uint32_t page = slab_set_take_lowest(&memory->broken_pages, 0,
+						   (uint32_t)(size / MAPPING_HUGE_PAGE_SIZE));
+
+	if (page == SLAB_SET_NONE)
+		return false;
+	mapping_join_pages(memory->blocks + page * MAPPING_HUGE_PAGE_SIZE, MAPPING_HUGE_PAGE_SIZE);
+	return true;
 }
 
 bool item_memory_housekeeping(struct item_memory *memory)
 {
-	size_t used = (uint32_t)__atomic_load_n(&memory->untouched, __ATOMIC_RELAXED);
-	bool worked =
-		resident_range_advance(&memory->resident_headers, used * sizeof(struct item_slab));
+	uint32_t used;
+	bool worked;
 
 	settle_debts(memory);
-	return resident_range_advance(&memory->resident_blocks, used * ITEM_SLAB_SIZE) || worked;
+	used = __atomic_load_n(&memory->touched, __ATOMIC_RELAXED);
+	worked = resident_range_advance(&memory->resident_headers, used * sizeof(struct item_slab));
+	worked |= resident_range_advance(&memory->resident_blocks, bytes_of(used));
+	return worked || (memory->slabs_unpaid == 0 && join_broken_page(memory));
+}
+
+bool item_memory_take_news(struct item_memory *memory)
+{
+	const bool has_news = memory->has_news;
+
+	memory->has_news = false;
+	return has_news;
+}
+
+uint32_t item_memory_end(const struct item_memory *memory)
+{
+	return __atomic_load_n(&memory->end, __ATOMIC_RELAXED);
 }
 
 int64_t item_memory_slabs_left(const struct item_memory *memory)

@@ -18,14 +18,13 @@ struct item_pool;
  *
  *      region: | slab 0: 64 KiB | slab 1 | ... | slabs of the overdraft | headers, 64 bytes each |
  *
- * Thread safety: a header belongs to the pool that holds the slab; only 'next_free' is the
- * memory's.
+ * Thread safety: a header belongs to the pool that holds the slab. Any pool may read 'pool',
+ * which is naturally atomic.
  */
 struct item_slab {
 	_Alignas(64) struct cds_list_head list; /* a list of its pool */
 	struct item_pool *pool;                 /* the holder; NULL while free */
 	struct item *free_items;                /* blocks given back, linked by item.version */
-	uint32_t next_free; /* in the stack of free slabs: number + 1, 0 = last */
 	uint16_t block_count;
 	uint16_t touched;   /* blocks handed out at least once: the first so many */
 	uint16_t used;      /* blocks handed out now */
@@ -33,15 +32,28 @@ struct item_slab {
 	uint8_t item_class;
 	uint8_t band;
 	bool is_draining;
+	bool is_leaving; /* it is draining because it lies beyond item_memory_end() */
 };
 
 static_assert(sizeof(struct item_slab) == 64, "one cache line, so that cores do not share one");
 
 /* All item memory of one node: a reserved range of 'limit_bytes'. Huge pages when the system has
  * them, else plain pages, transparent huge ones where they can be. Memory becomes resident shortly before a slab is first
- * used; slabs used before are lent first.
+ * used. The lowest free slab is lent first.
  *
- * Thread safety: slabs are taken and given back by any pool, lock-free (a tagged stack);
+ * What others borrow comes off the end of the range, so that the rest keeps its huge pages. No slab
+ * beyond the end is lent, the pools move their items out of those that they hold, and housekeeping
+ * sets them aside: it gives their pages to the kernel.
+ *
+ *      | lent | free | lent | hole | lent | being emptied | aside | aside |
+ *                                         ^ end
+ *
+ * Some items cannot move, so a debt does not depend on that. It takes free slabs below the end
+ * when more than 4 MiB of them could pay for it, or when no slab has come for 20 calls of
+ * housekeeping. Such a hole is freed when a slab beyond the end takes its place, and housekeeping
+ * then joins its huge page again.
+ *
+ * Thread safety: slabs are taken and given back by any pool, lock-free;
  * item_memory_stats by any thread; item_memory_housekeeping by one thread at a time. create and
  * destroy are called by the control plane while no pool exists.
  */
@@ -78,15 +90,17 @@ void item_memory_stats(const struct item_memory *memory, struct item_memory_stat
 
 /* Makes the slabs that are next to be lent resident, a few MiB per call, so that no core waits in a
  * page fault while the kernel clears a page (milliseconds, when a hypervisor has to find a huge
- * one). Returns whether it did anything. Not calling it costs latency only.
+ * one). It also sets slabs aside for debts, and joins huge pages. Returns whether to call it again at once.
  */
 bool item_memory_housekeeping(struct item_memory *memory);
+/* Whether loans have made work since the last call (housekeeper). If so, all pools and housekeeping need a turn soon. */
+bool item_memory_take_news(struct item_memory *memory);
 
 /* Whoever needs memory beside the slabs borrows it first (housekeeper). Beyond what 'shared_bytes' leaves, free slabs are set aside
  * for it, and their pages given to the kernel. False when too few are free: nothing changed.
  */
 bool item_memory_borrow(struct item_memory *memory, size_t bytes);
-/* The same for a need that must not be refused. Slabs that are not free now are set aside when they are. */
+/* The same for a need that must not be refused. What is not free beyond the end now is a debt, which housekeeping pays. */
 void item_memory_borrow_anyway(struct item_memory *memory, size_t bytes);
 void item_memory_repay(struct item_memory *memory, size_t bytes);
 /* So many more, or fewer, bytes of slabs are borrowed only for a moment. They still count as left, and
@@ -96,6 +110,8 @@ void item_memory_note_returning(struct item_memory *memory, int64_t bytes);
 bool item_memory_is_returning(const struct item_memory *memory);
 /* Whether slabs that should be aside are not. Any thread. */
 bool item_memory_is_in_debt(const struct item_memory *memory);
+/* The size of those slabs. Any thread. */
+size_t item_memory_debt_bytes(const struct item_memory *memory);
 /* What can be borrowed before slabs are set aside; SIZE_MAX = any amount. Any thread. */
 size_t item_memory_spare_bytes(const struct item_memory *memory);
 
@@ -110,6 +126,9 @@ struct item_slab *item_memory_take(struct item_memory *memory);
 struct item_slab *item_memory_overdraw(struct item_memory *memory);
 /* Gives back a slab in which nothing is left that anybody may read. */
 void item_memory_give(struct item_memory *memory, struct item_slab *slab);
+
+/* The number of the first slab that the pools should empty and give back. */
+uint32_t item_memory_end(const struct item_memory *memory);
 
 /* Slabs not lent, and all; both without those set aside. A snapshot. */
 uint32_t item_memory_slabs_free(const struct item_memory *memory);

@@ -78,6 +78,9 @@ void item_pool_stats(const struct item_pool *pool, struct item_pool_stats *stats
  * sixteenth of each class are usable for any size. A class that then needs the slab back at once
  * (its free blocks were only waiting for a grace period) rests for a while.
  *
+ * Before all those come the slabs beyond item_memory_end(), however full they are. One that has an
+ * item without a slot is pinned, and is tried again much later.
+ *
  * NULL when nothing was found among 'block_max' blocks; the next call may find more. Call it once
  * per loop turn or more, also when there is nothing to do. Items not yet published are named too:
  * call between requests, not within one.
@@ -86,13 +89,13 @@ struct item *item_pool_compact_next(struct item_pool *pool, uint32_t block_max);
 
 /* While fewer than 'count' slabs of the node are free or being emptied, any slab is worth emptying whose items fit into the rest of its class. */
 void item_pool_want_slabs(struct item_pool *pool, uint32_t count);
-/* Whether fewer are free than are wanted. */
+/* Whether fewer are free than are wanted, or a debt waits for the slab that is being emptied. */
 bool item_pool_is_pressed(const struct item_pool *pool);
 
 /* Whether compaction is emptying a slab, or is about to begin with one. */
 bool item_pool_will_free_slab(struct item_pool *pool);
 
-/* Whether item_pool_compact_next() has returned NULL only because it had passed 'block_max' blocks. */
+/* Whether item_pool_compact_next() has returned NULL only because it had passed enough blocks or slabs for one call. */
 bool item_pool_is_searching(const struct item_pool *pool);
 /* How many of them compaction cannot empty unless items go. */
 uint32_t item_pool_slabs_lacking(const struct item_pool *pool);

@@ -2,12 +2,7 @@
 /* How far ahead, and in which pages. */
 #include "storage/memory/resident_range.h"
 
-#include <sys/mman.h>
 #include <sys/param.h>
-
-#ifndef MADV_COLLAPSE
-#define MADV_COLLAPSE 25
-#endif
 
 #define STEP_SIZE_MAX ((size_t)4 << 20)
 
@@ -28,11 +23,10 @@ static void use_huge_pages(const struct resident_range *range)
 		mapping_use_huge_pages(range->start + first, range->size - first);
 }
 
-/* A kernel before 6.1 refuses, and does it by itself in time. */
 static void join_small_pages(const struct resident_range *range)
 {
 	use_huge_pages(range);
-	madvise(range->start, range->small_size, MADV_COLLAPSE);
+	mapping_join_pages(range->start, range->small_size);
 }
 
 void resident_range_init(struct resident_range *range, uint8_t *start, size_t size,
@@ -78,23 +72,21 @@ bool resident_range_advance(struct resident_range *range, size_t used)
 	return true;
 }
 
-void resident_range_forgo_huge_pages(struct resident_range *range)
-{
-	if (range->small_size != SIZE_MAX)
-		mapping_use_small_pages(range->start, range->size);
-	range->small_size = SIZE_MAX;
-}
-
 void resident_range_resize(struct resident_range *range, size_t size)
 {
+	if (size == range->size)
+		return;
 	if (size < range->size && !range->is_reserved) {
 		size_t last =
 			size - MIN(size, (uintptr_t)(range->start + size) % MAPPING_HUGE_PAGE_SIZE);
 
 		mapping_use_small_pages(range->start + last, range->size - last);
-		mapping_discard(range->start + size, range->size - size);
-		__atomic_store_n(&range->resident, MIN(range->resident, size), __ATOMIC_RELAXED);
 	}
 	range->size = size;
 	use_huge_pages(range);
+}
+
+void resident_range_forget(struct resident_range *range, size_t size)
+{
+	__atomic_store_n(&range->resident, MIN(range->resident, size), __ATOMIC_RELAXED);
 }

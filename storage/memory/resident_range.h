@@ -31,13 +31,13 @@ void resident_range_init(struct resident_range *range, uint8_t *start, size_t si
 /* The first 'used' bytes are in use: makes what follows resident, a few MiB per call. Returns whether it did anything. */
 bool resident_range_advance(struct resident_range *range, size_t used);
 
-/* Moves the end of the range within what it once had. What it loses goes back to the kernel: nobody uses it.
- * Reserved huge pages stay: the last one may hold more than the range, and one that is given back may not be had again.
+/* Moves the end of the range within what it once had. Beyond it, nothing is made resident and the
+ * kernel makes no new huge page, so the caller may discard pages there.
  */
 void resident_range_resize(struct resident_range *range, size_t size);
 
-/* From now on it gets no huge page, and the kernel fills no hole in it by itself. */
-void resident_range_forgo_huge_pages(struct resident_range *range);
+/* Notes that the caller has discarded all but the first 'size' bytes. */
+void resident_range_forget(struct resident_range *range, size_t size);
 
 static inline size_t resident_range_bytes(const struct resident_range *range)
 {

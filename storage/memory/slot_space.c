@@ -178,6 +178,8 @@ static void discard_range(struct resident_range *range)
 	const size_t size = range->size;
 
 	resident_range_resize(range, 0);
+	mapping_discard(range->start, size);
+	resident_range_forget(range, 0);
 	resident_range_resize(range, size);
 }
 

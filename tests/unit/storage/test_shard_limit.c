@@ -82,31 +82,27 @@ static void a_debt_is_paid_slab_by_slab(void)
 	for (uint32_t i = 0; i < SLABS_PER_MIB; i++) {
 		CU_ASSERT_EQUAL(item_memory_is_in_debt(memory), i < 3);
 		CU_ASSERT_EQUAL(item_memory_slab_count(memory), SLABS_PER_MIB - (i < 3 ? i : 3));
-		item_memory_give(memory, slabs[i]);
+		item_memory_give(memory, slabs[SLABS_PER_MIB - 1 - i]);
 		item_memory_housekeeping(memory);
 	}
 	item_memory_destroy(memory);
 }
 
-static void a_range_that_shrinks_keeps_reserved_pages(void)
+static void a_range_is_made_resident_only_up_to_its_end(void)
 {
+	struct resident_range range;
+	struct mapping mapping;
+
 	if (unit_skip_without_advice())
 		return;
-	for (uint32_t is_reserved = 0; is_reserved <= 1; is_reserved++) {
-		struct resident_range range;
-		struct mapping mapping;
-
-		CU_ASSERT_EQUAL_FATAL(mapping_init(&mapping, 4 * MIB), 0);
-		resident_range_init(&range, mapping.start, 4 * MIB, SIZE_MAX, MIB);
-		range.is_reserved = is_reserved;
-		CU_ASSERT(resident_range_advance(&range, 4 * MIB));
-		resident_range_resize(&range, 2 * MIB);
-		CU_ASSERT_FALSE(resident_range_advance(&range, 2 * MIB));
-		CU_ASSERT_EQUAL(resident_range_bytes(&range), (is_reserved ? 4 : 2) * MIB);
-		CU_ASSERT_EQUAL(mapping_resident_bytes(mapping.start, 4 * MIB),
-				resident_range_bytes(&range));
-		mapping_fini(&mapping);
-	}
+	CU_ASSERT_EQUAL_FATAL(mapping_init(&mapping, 4 * MIB), 0);
+	resident_range_init(&range, mapping.start, 4 * MIB, 0, MIB);
+	resident_range_resize(&range, 3 * MIB);
+	CU_ASSERT(resident_range_advance(&range, 4 * MIB));
+	CU_ASSERT_FALSE(resident_range_advance(&range, 4 * MIB));
+	CU_ASSERT_EQUAL(resident_range_bytes(&range), 3 * MIB);
+	CU_ASSERT_EQUAL(mapping_resident_bytes(mapping.start, 4 * MIB), 3 * MIB);
+	mapping_fini(&mapping);
 }
 
 static void the_lead_follows_the_pace(void)
@@ -311,7 +307,7 @@ int main(void)
 		UNIT_TEST(what_the_slabs_leave_is_borrowed_first),
 		UNIT_TEST(slabs_that_are_set_aside_are_not_resident),
 		UNIT_TEST(a_debt_is_paid_slab_by_slab),
-		UNIT_TEST(a_range_that_shrinks_keeps_reserved_pages),
+		UNIT_TEST(a_range_is_made_resident_only_up_to_its_end),
 		UNIT_TEST(the_lead_follows_the_pace),
 		UNIT_TEST(a_store_whose_table_cannot_grow_refuses_until_it_can),
 		UNIT_TEST(a_cache_whose_table_cannot_grow_evicts),
