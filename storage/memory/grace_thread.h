@@ -12,6 +12,11 @@
 /* Each turn: the housekeeping callback, then one grace period if somebody wants one, then a sleep.
  * Cores raise period->wanted, which it reads. With an open bell it rests after a turn without work or a ring, until the next ring.
  *
+ * A full cache has room for only a few milliseconds of writes without a grace period, and the
+ * kernel can hold up the callback for hundreds. So while the callback runs for more than 2 ms, a
+ * second thread ends the grace periods. It sleeps otherwise. The callback must therefore not read
+ * anything that a grace period frees.
+ *
  * It is not an RCU reader itself. A reader that stops passing quiescent states blocks it, and with
  * it housekeeping and the freeing of memory, until that reader goes on. The control thread reports
  * workers that stand still.
@@ -32,7 +37,7 @@ struct grace_thread_options {
 
 #define GRACE_SLEEP_US_DEFAULT 1000u
 
-/* 0, -ENOMEM or -EAGAIN (no thread to be had). 'period' outlives it. It blocks all signals. */
+/* 0, or -errno without memory, a thread or a descriptor. 'period' outlives it. It blocks all signals. */
 int grace_thread_start(struct grace_thread **thread, struct grace_period *period,
 		       const struct grace_thread_options *options);
 

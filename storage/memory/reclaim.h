@@ -6,8 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The count of grace periods of one node. liburcu 0.13 has no polling interface, so one thread per
- * process (see grace_thread.h) calls synchronize_rcu() and counts; cores only compare numbers.
+/* The count of grace periods of one node. liburcu 0.13 has no polling interface, so one thread at a
+ * time (see grace_thread.h) calls synchronize_rcu() and counts; cores only compare numbers.
  *
  * What is retired while 'started' reads s, after a full fence, is safe to free once 'completed' >=
  * s + 1.

@@ -110,7 +110,7 @@ def writes_are_light(*pids: str) -> None:
     def count() -> int:
         texts = [path.read_text() for pid in pids for path in pathlib.Path(f"/proc/{pid}/task").glob("*/status")]
         return sum(int(text.split("\nvoluntary_ctxt_switches:")[1].split()[0]) for text in texts
-                   if "worker" in text.split()[1] or text.split()[1] == "grace")
+                   if "worker" in text.split()[1] or text.split()[1].startswith("grace"))
 
     writes, wake_ups = 300, 0.0
     with socket.create_connection(("127.0.0.1", 11211), timeout=30) as client, client.makefile("rb") as answers:

@@ -47,6 +47,7 @@ struct node {
 	uint64_t freed;
 	uint64_t housekeeping_calls;
 	bool must_stop;
+	bool is_housekeeping_held;
 	bool must_stall; /* readers stay in their read side until it is false */
 };
 
@@ -68,7 +69,9 @@ static bool on_housekeeping(void *context)
 {
 	struct node *node = context;
 
-	__atomic_fetch_add(&node->housekeeping_calls, 1, __ATOMIC_RELAXED);
+	__atomic_fetch_add(&node->housekeeping_calls, 1, __ATOMIC_SEQ_CST);
+	while (__atomic_load_n(&node->is_housekeeping_held, __ATOMIC_SEQ_CST))
+		pause_us(100);
 	return false;
 }
 
@@ -272,12 +275,32 @@ static void test_no_grace_period_runs_unless_wanted(void)
 	grace_thread_stop(NULL);
 }
 
+/* It stands for a housekeeping step that waits for the kernel's pages. */
+static void test_memory_is_freed_while_housekeeping_is_held_up(void)
+{
+	struct node *node = node_start();
+	uint64_t calls;
+
+	__atomic_store_n(&node->is_housekeeping_held, true, __ATOMIC_SEQ_CST);
+	pause_us(20000);
+	calls = __atomic_load_n(&node->housekeeping_calls, __ATOMIC_SEQ_CST);
+	for (uint32_t round = 0; round < 3; round++) {
+		publish(node, 0, 1000 + round);
+		CU_ASSERT(wait_until_all_is_freed(node));
+	}
+	CU_ASSERT_EQUAL(node->freed, 3);
+	CU_ASSERT(__atomic_load_n(&node->housekeeping_calls, __ATOMIC_SEQ_CST) <= calls + 1);
+	__atomic_store_n(&node->is_housekeeping_held, false, __ATOMIC_SEQ_CST);
+	node_stop(node);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(test_readers_never_see_freed_memory),
 		UNIT_TEST(test_nothing_is_freed_while_a_reader_stalls),
 		UNIT_TEST(test_no_grace_period_runs_unless_wanted),
+		UNIT_TEST(test_memory_is_freed_while_housekeeping_is_held_up),
 		{ NULL, NULL },
 	};
 
