@@ -285,31 +285,50 @@ bool recovery_is_save_awaited(const struct cluster *cluster)
 /* ---- finding the newest file ---- */
 
 /* Whether this node has to hear about every member's file before it takes the partition. A cache
- * prefers a miss to waiting. A node that passed the partition here has already waited, and an
- * operator who claims it has chosen not to wait.
+ * prefers a miss to waiting, and an operator who claims the partition has chosen not to wait.
  */
 static bool must_know_all(const struct cluster *cluster, uint32_t partition)
 {
 	return !cluster_config_of(cluster)->self.health.settings.is_cache &&
-	       !recovery_was_passed(cluster, partition) &&
 	       !recovery_at(cluster, partition)->is_forced &&
 	       recovery_at(cluster, partition)->claimed_epoch !=
 		       cluster_table_epoch(cluster_owners(cluster), partition);
 }
 
-/* Whether the member had already expired when this node saved the partition as its owner, and has not been back since. */
+/* Whether the member had expired at the table's entry 'index', and has not been back since. */
+static bool is_gone_since(const struct cluster *cluster, const struct member *member,
+			  uint64_t index)
+{
+	const struct table_member *row =
+		cluster_table_find(cluster_table_of(cluster), member->node.id);
+
+	return row && row->standing == TABLE_EXPIRED && row->version <= index;
+}
+
+/* Whether the member was gone already when the partition was passed. The node that passed it has
+ * then ruled that member's file out, or the operator has given it up.
+ *
+ * A pass says nothing about the other members, because the receiver may have lost the items that
+ * it offered. For example, a passes a partition to b for its old copy, and both crash. When b is
+ * back, it has nothing, and must wait for the file of a.
+ */
+static bool was_gone_at_pass(const struct cluster *cluster, const struct member *member,
+			     uint32_t partition)
+{
+	return cluster_uses_table(cluster) &&
+	       is_gone_since(cluster, member, cluster_table_of(cluster)->pass_versions[partition]);
+}
+
+/* Whether the member was gone already when this node saved the partition as its owner. */
 static bool was_gone_at_save(const struct cluster *cluster, const struct member *member,
 			     uint32_t partition)
 {
 	const struct raft_position *saved = &recovery_of(cluster)->offers.saved_table;
-	const struct table_member *row;
 
-	if (!cluster_uses_table(cluster) ||
-	    !partition_set_has(&recovery_of(cluster)->offers.saved_own, partition) ||
-	    raft_term_compare(saved->era, cluster_raft(cluster)->saved.base.era) != 0)
-		return false;
-	row = cluster_table_find(cluster_table_of(cluster), member->node.id);
-	return row && row->standing == TABLE_EXPIRED && row->version <= saved->index;
+	return cluster_uses_table(cluster) &&
+	       partition_set_has(&recovery_of(cluster)->offers.saved_own, partition) &&
+	       raft_term_compare(saved->era, cluster_raft(cluster)->saved.base.era) == 0 &&
+	       is_gone_since(cluster, member, saved->index);
 }
 
 /* Whether partitions may have had backups at any time since this node's save. That is also possible
@@ -333,6 +352,7 @@ static bool may_have_newer(const struct cluster *cluster, const struct member *m
 {
 	return (has_trouble(member, NODE_TROUBLE_OFFERS) ||
 		(has_old_copies(member) && !member_has_ended(cluster, member))) &&
+	       !was_gone_at_pass(cluster, member, partition) &&
 	       (recovery_of(cluster)->offers.loaded_epochs[partition] <
 			cluster_table_epoch(cluster_owners(cluster), partition) ||
 		node_is_importing(&member->node, partition) ||

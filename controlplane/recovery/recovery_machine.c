@@ -100,12 +100,6 @@ bool recovery_is_asking_for(const struct cluster *cluster, uint32_t partition)
 	return recovery_stage(cluster, partition) >= RECOVERY_TAKING;
 }
 
-bool recovery_was_passed(const struct cluster *cluster, uint32_t partition)
-{
-	return cluster_uses_table(cluster) && cluster_is_mine(cluster, partition) &&
-	       cluster_entry(cluster, partition)->owner.generation == 0;
-}
-
 bool recovery_is_lost_here(const struct cluster *cluster, uint32_t partition)
 {
 	return !partition_set_has(cluster_held(cluster), partition) &&

@@ -74,9 +74,6 @@ bool recovery_is_cleared(const struct cluster *cluster, uint32_t partition);
 /* Whether the partition is TAKING or PASSING. */
 bool recovery_is_asking_for(const struct cluster *cluster, uint32_t partition);
 
-/* Whether another node has passed the partition to this one. That node has already waited for absent members. */
-bool recovery_was_passed(const struct cluster *cluster, uint32_t partition);
-
 /* Returns the epoch after which this node may take the partition. */
 uint32_t recovery_epoch_seen(const struct cluster *cluster, uint32_t partition);
 

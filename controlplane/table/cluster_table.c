@@ -312,7 +312,8 @@ static bool is_succession(const struct partition_entry *entry, const struct tabl
 	       !node_instance_equals(&command->next.owner, &entry->owner);
 }
 
-static void set_entry(struct cluster_table *table, const struct table_command *command)
+static void set_entry(struct cluster_table *table, uint64_t index,
+		      const struct table_command *command)
 {
 	const struct partition_entry *entry = &command->next;
 	const uint32_t partition = command->partition;
@@ -322,6 +323,7 @@ static void set_entry(struct cluster_table *table, const struct table_command *c
 		*successions = (uint8_t)MIN(*successions + 1, UINT8_MAX);
 	else if (command->verb != TABLE_SET_BACKUPS)
 		*successions = 0;
+	table->pass_versions[partition] = command->verb == TABLE_PASS_VACANT ? index : 0;
 	table->homes[partition] = partition_home_after_entry(table, partition, entry);
 	follow_goal(table, partition, entry);
 	table->entries[partition] = *entry;
@@ -347,13 +349,14 @@ static void take_piece(struct cluster_table *table, uint64_t index, const struct
 	}
 }
 
-static void apply_bundle(struct cluster_table *table, const struct table_command *bundle)
+static void apply_bundle(struct cluster_table *table, uint64_t index,
+			 const struct table_command *bundle)
 {
 	for (uint32_t p = partition_set_next(&bundle->partitions, 0); p < PARTITION_COUNT_MAX;
 	     p = partition_set_next(&bundle->partitions, p + 1)) {
 		const struct table_command single = cluster_table_unbundle(table, bundle, p);
 
-		set_entry(table, &single);
+		set_entry(table, index, &single);
 	}
 }
 
@@ -390,10 +393,10 @@ bool cluster_table_apply(struct cluster_table *table, uint64_t index,
 		break;
 	case TABLE_DROP_INSTANCE:
 	case TABLE_TAKE_VACANCIES:
-		apply_bundle(table, command);
+		apply_bundle(table, index, command);
 		break;
 	default:
-		set_entry(table, command);
+		set_entry(table, index, command);
 		break;
 	}
 	return true;
@@ -408,6 +411,7 @@ void cluster_table_begin_era(struct cluster_table *table)
 		entry->epoch = MIN(entry->epoch + TABLE_ERA_EPOCHS, PARTITION_EPOCH_MAX);
 		entry->change = 0;
 		table->successions[p] = 0;
+		table->pass_versions[p] = 0;
 	}
 }
 

@@ -108,6 +108,10 @@ struct cluster_table {
 	 * command depends on these counts, and they begin at 0 in a table that is loaded or received.
 	 */
 	uint8_t successions[PARTITION_COUNT_MAX];
+	/* For a partition that was passed and is not yet taken, this is the index of the entry that
+	 * passed it. It is 0 for any other, and begins at 0 like the counts above.
+	 */
+	uint64_t pass_versions[PARTITION_COUNT_MAX];
 	uint32_t member_end; /* all rows from here on are free */
 	struct table_member members[NODE_COUNT_MAX];
 	/* By partition. An owner of generation 0 was passed the partition, and has yet to load it. */

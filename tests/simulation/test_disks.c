@@ -11,6 +11,7 @@
 #include "dataplane/replication/replication_state.h"
 #include "tests/simulation/broken_node.h"
 #include "tests/simulation/disk_scenes.h"
+#include "tests/simulation/sim_checks_saved.h"
 
 static void files_count_and_losses_are_told(void)
 {
@@ -394,6 +395,66 @@ static void the_second_newest_file_counts_when_the_newest_is_gone(void)
 	play(lose_the_newest_file, 4);
 }
 
+static bool is_passed_to_node_2(struct sim *sim)
+{
+	return cluster_table_owner(cluster_owners(sim->servers[3].node->cluster), 0) ==
+	       sim_node_id(2);
+}
+
+/* Node 2 is passed partition 0 for its file, and loses that before it has loaded it. Node 1 has the
+ * next best file, and is away by then.
+ */
+static void lose_the_file_after_the_pass(void *context, struct sim *sim)
+{
+	(void)context;
+	save_three_ages(sim);
+	crash_all(sim);
+	start_all(sim);
+	hold_snapshots(sim, 1, true);
+	hold_snapshots(sim, 2, true);
+	CU_ASSERT_FATAL(sim_run_for(sim, 20 * SECOND_US, is_passed_to_node_2));
+	sim_crash_node(sim, 1);
+	sim_crash_node(sim, 2);
+	sim_wipe(sim, 2);
+	sim_restart_node(sim, 2);
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		CU_ASSERT(i == 1 || !sim_node_serves(sim->servers[i].node, 0));
+	sim_restart_node(sim, 1);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[1].node, 0));
+}
+
+static void a_pass_does_not_end_the_wait_for_a_member_that_goes_later(void)
+{
+	play(lose_the_file_after_the_pass, 5);
+}
+
+/* Node 0 has only the oldest file, and node 1 the next one. Node 2 has the newest, and stays away. */
+static void claim_without_the_newest_file(void *context, struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	(void)context;
+	save_three_ages(sim);
+	crash_all(sim);
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (i != 2)
+			sim_restart_node(sim, i);
+	}
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	CU_ASSERT_FALSE(sim_node_serves(sim->servers[1].node, 0));
+	sim_forget_disk(sim, 2);
+	CU_ASSERT_EQUAL(recovery_claim(sim->servers[0].node->cluster, 0, error), 0);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[1].node, 0));
+}
+
+static void a_claim_holds_for_the_node_that_is_passed_the_partition(void)
+{
+	play(claim_without_the_newest_file, 5);
+}
+
 /* Node 0 hears no offer until it has found that no instance has partition 0. */
 static void miss_the_offers(void *context, struct sim *sim)
 {
@@ -712,6 +773,8 @@ int main(void)
 		UNIT_TEST(a_failover_to_a_member_that_is_given_up_is_told),
 		UNIT_TEST(a_partition_is_passed_on_until_it_reaches_the_newest_file),
 		UNIT_TEST(the_second_newest_file_counts_when_the_newest_is_gone),
+		UNIT_TEST(a_pass_does_not_end_the_wait_for_a_member_that_goes_later),
+		UNIT_TEST(a_claim_holds_for_the_node_that_is_passed_the_partition),
 		UNIT_TEST(a_member_that_has_just_come_back_is_asked_for_its_file),
 		UNIT_TEST(a_file_is_on_offer_until_it_is_taken),
 		UNIT_TEST(a_saved_vote_outlives_the_crash_of_a_majority),
