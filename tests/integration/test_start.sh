@@ -200,7 +200,7 @@ options_of() {
 test_init_refuses_what_gives_no_cluster_and_replaces_nothing() {
 	local line words before
 	for line in 'a b c' '--store a' "--store $(echo n{1..16})" '--store a '{'fd00::1 fd00:0::1','10.0.0.1 fd00::1'} \
-		'--store a b '{--cache,A,c:7800,'*.example',10.0.3,10.0.0.256,7,0.0.0.0,224.0.0.1,fe80::1,--memory=1,--workers=65,--partitions={0,100,8192},--trust{,=,=none,=::/0,=10.0/8}}; do
+		'--store a b '{--cache,A,c:7800,'*.example',10.0.3,10.0.0.256,7,0.0.0.0,224.0.0.1,fe80::1,--memory=1,--workers=65,--partitions={0,1,100,8192},--copies{,=,=0,=3,=4,=two},--trust{,=,=none,=::/0,=10.0/8}}; do
 		read -ra words <<<"$line"
 		expect_equal "exit code for $line" "$(code_of "$GODWITCTL" init "$WORK/new" "${words[@]}")" 2
 	done
@@ -222,6 +222,19 @@ test_init_gives_256_partitions_unless_the_workers_or_the_user_ask_for_others() {
 		expect_match "options for $row" "$(options_of "$WORK/${words[0]}")" "partitions: ${words[0]}[^0-9]"
 	done
 	expect_match "too few" "$("$GODWITCTL" init "$WORK/new" --store --workers 8 --partitions 4 a b c 2>&1)" 'one partition for each worker'
+	expect_match "too few for the hosts" "$("$GODWITCTL" init "$WORK/new" --store --partitions 2 a b c 2>&1)" 'the 3 hosts have 3 workers'
+}
+
+test_init_writes_the_copies_and_says_how_much_the_cluster_holds() {
+	local row words
+	for row in '2 --store|two copies.*about 1.4 GiB.*up to 896.0 MiB' '2 --cache|two copies.*about 1.5 GiB' \
+		'1 --cache --copies 1|one copy.*about 3.0 GiB.*items are lost' '1 --store --copies 1|one copy.*about 3.0 GiB.*not served' \
+		'3 --store --copies 3 --memory 8G|three copies.*about 7.9 GiB[^.]*\..The nodes'; do
+		read -ra words <<<"${row%|*}"
+		rm -rf "$WORK/new"
+		expect_match "steps for $row" "$("$GODWITCTL" init "$WORK/new" "${words[@]:1}" fd00::{1,2,3})" "${row#*|}"
+		expect_match "options for $row" "$(options_of "$WORK/new")" "copies: ${words[0]}"
+	done
 }
 
 # The file of release 0.5.0 had neither workers nor an order.

@@ -71,7 +71,7 @@ static enum ctl_exit add_members(struct ctl *ctl, struct first_config *config, c
 			config->folder);
 	if (count < 2 || count > FIRST_CONFIG_HOSTS_MAX)
 		return command_usage(ctl,
-				     "two copies need 2 to %u hosts at first, and a failover needs "
+				     "a cluster needs 2 to %u hosts at first, and a failover needs "
 				     "3; more can join later",
 				     FIRST_CONFIG_HOSTS_MAX);
 	for (uint32_t i = 0; code == CTL_OK && i < count; i++) {
@@ -79,6 +79,8 @@ static enum ctl_exit add_members(struct ctl *ctl, struct first_config *config, c
 		if (code == CTL_OK && config->host_count == i)
 			code = command_usage(ctl, "'%s': name each node once", hosts[i]);
 	}
+	if (code == CTL_OK)
+		code = first_options_check_hosts(ctl, config);
 	if (code == CTL_OK && count == 2)
 		command_fail(ctl, CTL_OK,
 			     "warning: two nodes cannot fail over, so add a third; '%s' is taken "
@@ -300,12 +302,14 @@ static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 const struct command commands_secure[] = {
 	{ "init", "DIR --store|--cache [OPTION...] HOST...",
 	  "write the secrets and the configuration of a new cluster",
-	  "The cluster has TLS, users and two copies. Each HOST is the address or the name of one "
-	  "node. The command says what to copy where.\n"
+	  "The cluster has TLS and users. Each HOST is the address or the name of one node. The "
+	  "command says how much the cluster holds, and what to copy where.\n"
 	  "A store keeps its items and saves snapshots. A cache evicts when it is full, and also "
 	  "opens the memcached port.\n"
 	  "--memory SIZE is each node's room for items (1G), and --workers N its number of serving "
 	  "threads (1). The partitions, the UDP ports and the time to stop follow from them.\n"
+	  "--copies N keeps each item on 1, 2 or 3 nodes (2). A cache with one copy holds twice as "
+	  "much, and loses a dead node's items.\n"
 	  "The cluster gets at least 256 partitions, or exactly N with --partitions N.\n"
 	  "--trust NETWORK lets clients in a network such as 10.0.0.0/24 read and write all keys "
 	  "without "

@@ -9,11 +9,28 @@
 #include <time.h>
 
 #include "controlplane/config/option_value.h"
+#include "controlplane/ctl/text/table.h"
 #include "controlplane/util/printable.h"
+#include "storage/index/room.h"
 
 /* "Time to stop" in docs/reference/node.md has the measured speeds. */
 #define HANDOVER_MS_PER_GIB 30000u
 #define HANDOVER_MS_MAX 3600000u
+
+/* These texts are for 1, 2 and 3 copies. */
+static const struct copy_texts {
+	const char *count;
+	const char *comment;
+} copy_texts[] = {
+	{ "one copy", "Only one node has each item, so no other has it when that node dies." },
+	{ "two copies", "Two nodes have each item, so one can take over when the other dies." },
+	{ "three copies", "Three nodes have each item, so two still have it when one dies." },
+};
+
+static const struct copy_texts *texts_of(const struct first_config *config)
+{
+	return &copy_texts[config->options.cluster_copies - 1];
+}
 
 static bool has_trust(const struct first_config *config)
 {
@@ -100,8 +117,9 @@ static void write_node(const struct first_config *config, FILE *out)
 		      out);
 	fprintf(out,
 		"storage:\n"
-		"  # Each node has so much for items and replicas. The index comes on top.\n"
+		"  # Each node has so much for items%s. The index comes on top.\n"
 		"  memory: %s\n",
+		config->options.cluster_copies > 1 ? " and replicas" : "",
 		options_value_text(&config->options, "storage.memory", text));
 	write_partitions(&config->options, out);
 	if (config->is_cache)
@@ -128,12 +146,13 @@ static void write_cluster(const struct first_config *config, FILE *out)
 		"  expect: %u\n"
 		"  # With this key the nodes know each other, and encrypt what they exchange.\n"
 		"  key_file: /etc/godwit/cluster.key\n"
-		"  # Two nodes have each item, so one can take over when the other dies.\n"
-		"  copies: 2\n"
+		"  # %s\n"
+		"  copies: %u\n"
 		"  # A stopping node has so long to hand its items over. Raise it with the "
 		"memory.\n"
 		"  handover_ms: %u\n",
-		config->host_count, handover_ms(&config->options));
+		config->host_count, texts_of(config)->comment, config->options.cluster_copies,
+		handover_ms(&config->options));
 	/* The name has the time, so that a new cache does not continue an earlier one of its host. */
 	if (config->is_cache)
 		fprintf(out,
@@ -320,17 +339,51 @@ static void print_trust(const struct first_config *config, FILE *out)
 		config->is_cache ? " memcached clients use 11211." : "");
 }
 
+/* Returns the bytes of the items whose copies fit into so many nodes, beside the reserve of 'use'. */
+static double count_held(const struct options *options, uint32_t node_count, enum room_use use)
+{
+	const uint64_t memory = options->storage_memory;
+
+	return (double)(memory - room_bytes_reserved(memory, use)) * node_count /
+	       options->cluster_copies;
+}
+
+/* The file sets no node.memory_max, so the items get all of storage.memory. */
+static void print_capacity(const struct first_config *config, FILE *out)
+{
+	const struct options *options = &config->options;
+	const uint32_t copies = options->cluster_copies, nodes = config->host_count;
+	const enum room_use use =
+		copies > 1 && !config->is_cache ? ROOM_FOR_WRITES : ROOM_FOR_OWNER;
+	char text[TABLE_NUMBER_SIZE];
+
+	fprintf(out, "The cluster holds about %s of items, with some 20 bytes of header in each.\n",
+		table_bytes(text, count_held(options, nodes, use)));
+	if (copies == 1 && config->is_cache)
+		fputs("When a node dies, its items are lost, and the others serve its keys.\n",
+		      out);
+	else if (copies == 1)
+		fputs("When a node dies, its keys are not served until it is back, and the writes\n"
+		      "since its last snapshot are lost.\n",
+		      out);
+	else if (nodes > copies && !config->is_cache)
+		fprintf(out, "With up to %s, it also has room to replace a dead node's copies.\n",
+			table_bytes(text, count_held(options, nodes - 1, ROOM_FOR_COPY)));
+}
+
 void first_config_print_steps(const struct first_config *config, FILE *out)
 {
 	const struct options *options = &config->options;
 	char text[OPTION_VALUE_SIZE];
 
-	printable_line(out, "The files for a %s of %u nodes with two copies are in %s.",
-		       config->is_cache ? "cache" : "store", config->host_count, config->folder);
+	printable_line(out, "The files for a %s of %u nodes with %s are in %s.",
+		       config->is_cache ? "cache" : "store", config->host_count,
+		       texts_of(config)->count, config->folder);
 	fprintf(out,
 		"Each node has %s for items (--memory), and serves on %u of its CPUs "
 		"(--workers).\n",
 		options_value_text(options, "storage.memory", text), options->data_workers);
+	print_capacity(config, out);
 	print_node_ports(options, out);
 	fputs("In that directory, copy these files:\n\n", out);
 	for (uint32_t i = 0; i < config->host_count; i++)

@@ -11,6 +11,7 @@
 
 #define FIRST_CONFIG_BUS_PORT 7800u
 #define FIRST_CONFIG_HTTPS_PORT 7781u
+#define FIRST_CONFIG_COPIES 2u
 /* cluster.expect takes no more nodes. */
 #define FIRST_CONFIG_HOSTS_MAX 15u
 
@@ -20,7 +21,7 @@ struct first_config {
 	/* These are names or addresses, without a port. */
 	char hosts[OPTION_ENDPOINT_COUNT_MAX][OPTION_HOST_SIZE];
 	uint32_t host_count;
-	/* It has the memory, the workers, the ports, the hosts as cluster.join, and the trusted networks as tcp.allow. */
+	/* It has the memory, the workers, the copies, the ports, the hosts as cluster.join, and the trusted networks as tcp.allow. */
 	struct options options;
 };
 

@@ -44,6 +44,7 @@ enum ctl_exit first_options_take(struct ctl *ctl, struct first_config *config, i
 	const char *memory = command_take_option(argc, argv, "--memory");
 	const char *workers = command_take_option(argc, argv, "--workers");
 	const char *partitions = command_take_option(argc, argv, "--partitions");
+	const char *copies = command_take_option(argc, argv, "--copies");
 	struct options *options = &config->options;
 	enum ctl_exit code = CTL_OK;
 	const char *network;
@@ -51,16 +52,14 @@ enum ctl_exit first_options_take(struct ctl *ctl, struct first_config *config, i
 	options_init(options);
 	options->cluster_listen.port = FIRST_CONFIG_BUS_PORT;
 	options->admin_tls_listen.port = FIRST_CONFIG_HTTPS_PORT;
+	options->cluster_copies = FIRST_CONFIG_COPIES;
 	if ((memory && !set(ctl, options, "storage.memory", memory)) ||
 	    (workers && !set(ctl, options, "data.workers", workers)) ||
 	    (partitions && !set(ctl, options, "storage.partitions", partitions)))
 		return CTL_USAGE;
-	if (options->storage_partitions != OPTION_AUTO &&
-	    !options_allow_partitions(options->storage_partitions, options->data_workers))
-		return command_usage(ctl,
-				     "--partitions %s: expected a power of two, and at least one "
-				     "partition for each worker",
-				     partitions);
+	/* An empty text would give the option's default, which is not that of init. */
+	if (copies && (!copies[0] || !set(ctl, options, "cluster.copies", copies)))
+		return command_usage(ctl, "--copies '%s': expected 1, 2 or 3", copies);
 	while (code == CTL_OK && (network = command_take_option(argc, argv, "--trust")))
 		code = trust(ctl, options, network);
 	return code;
@@ -133,6 +132,23 @@ enum ctl_exit first_options_add_host(struct ctl *ctl, struct first_config *confi
 			host);
 	return list_host(ctl, config, host, config->options.cluster_listen.port) ? CTL_OK
 										 : CTL_USAGE;
+}
+
+enum ctl_exit first_options_check_hosts(struct ctl *ctl, const struct first_config *config)
+{
+	const struct options *options = &config->options;
+	const uint32_t workers = config->host_count * options->data_workers;
+
+	if (config->host_count < options->cluster_copies)
+		return command_usage(ctl, "%u copies need %u hosts: add one, or lower --copies",
+				     options->cluster_copies, options->cluster_copies);
+	if (options->storage_partitions != OPTION_AUTO &&
+	    !options_allow_partitions(options->storage_partitions, workers))
+		return command_usage(ctl,
+				     "--partitions %u: expected a power of two, and at least one "
+				     "partition for each worker; the %u hosts have %u workers",
+				     options->storage_partitions, config->host_count, workers);
+	return CTL_OK;
 }
 
 enum ctl_exit first_options_load(struct ctl *ctl, struct first_config *config, const char *path,

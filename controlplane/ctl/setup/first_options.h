@@ -8,7 +8,7 @@
 
 /* Each function returns CTL_OK, or another code after a message to ctl->err. */
 
-/* Begins the options of a new cluster, and takes --memory, --workers and --trust out of argv. */
+/* Begins the options of a new cluster, and takes those of the command out of argv. */
 enum ctl_exit first_options_take(struct ctl *ctl, struct first_config *config, int *argc,
 				 char **argv);
 
@@ -21,6 +21,9 @@ enum ctl_exit first_options_load(struct ctl *ctl, struct first_config *config, c
 /* Adds a host to cluster.join, unless it is there already or the list is full. */
 enum ctl_exit first_options_add_host(struct ctl *ctl, struct first_config *config,
 				     const char *host);
+
+/* Refuses more copies than hosts, and too few partitions for the workers of all hosts. */
+enum ctl_exit first_options_check_hosts(struct ctl *ctl, const struct first_config *config);
 
 bool first_options_is_address(const char *host);
 /* Whether two names or addresses differ at most in their spelling. */
