@@ -20,6 +20,7 @@ POLL_S = 0.1
 SMALL_BATCH, MIXED_BATCH = 5000, 100
 MILLIONS = (4, 5, 6, 7, 8)
 ROOMY_MB = 2048
+TTL_S = 3600
 LIMITS_MB, KEYS_PER_MB = (160, 240, 320, 480), 13_000
 RESIDENT_MB = (70, 280)
 # Values of 20 to 2,000 bytes, as many in each doubling. A key has the size at its number modulo the count, a prime.
@@ -37,19 +38,19 @@ def row_of(figure: str, name: str) -> str:
     return figure if name == GODWIT else f"{figure}_{name}"
 
 
-def store_small(peer: Cache, start: int, end: int) -> None:
+def store_small(peer: Cache, start: int, end: int, ttl_s: int = 0) -> None:
     for first in range(start, end, SMALL_BATCH):
         keys = range(first, min(first + SMALL_BATCH, end))
-        peer.store(keys, [VALUE_SIZE] * len(keys))
+        peer.store(keys, [VALUE_SIZE] * len(keys), ttl_s)
 
 
-def bytes_per_item(run: Run, name: str) -> list[float]:
+def bytes_per_item(run: Run, name: str, ttl_s: int = 0) -> list[float]:
     """Beside key and value, with all of the process, at each of MILLIONS."""
     found, stored = [], 0
     with cache(run, name, ROOMY_MB) as peer:
         for millions in MILLIONS:
             count = millions * 1_000_000 // run.fewer_keys
-            store_small(peer, stored, count)
+            store_small(peer, stored, count, ttl_s)
             stored = count
             if peer.count() != count:
                 raise Failed(f"{name} holds {peer.count()} of {count} items")
@@ -57,14 +58,20 @@ def bytes_per_item(run: Run, name: str) -> list[float]:
     return found
 
 
-def measure_bytes(run: Run) -> None:
-    print(f"bytes per item beside key and value, at {', '.join(f'{count / run.fewer_keys:g}' for count in MILLIONS)} million")
-    found = run.others["bytes_by_million"] = {}
+def measure_bytes(run: Run, ttl_s: int = 0) -> None:
+    counts = ", ".join(f"{count / run.fewer_keys:g}" for count in MILLIONS)
+    suffix = "_with_ttl" if ttl_s else ""
+    print(f"bytes per item{' with a TTL' if ttl_s else ''} beside key and value, at {counts} million")
+    found = run.others[f"bytes_by_million{suffix}"] = {}
     for name in (GODWIT, *installed_peers()):
-        found[name] = bytes_per_item(run, name)
+        found[name] = bytes_per_item(run, name, ttl_s)
         print(f"  {name:10s} {' '.join(f'{size:6.1f}' for size in found[name])}", flush=True)
         if run.fewer_keys == 1:
-            run.efficiency[row_of("bytes_per_item", name)] = statistics.mean(found[name])
+            run.efficiency[row_of(f"bytes_per_item{suffix}", name)] = statistics.mean(found[name])
+
+
+def measure_bytes_with_ttl(run: Run) -> None:
+    measure_bytes(run, TTL_S)
 
 
 @dataclasses.dataclass

@@ -47,8 +47,8 @@ class Cache:
             answer += more
         return bytes(answer)
 
-    def store(self, keys: Sequence[int], sizes: Sequence[int]) -> None:
-        command = b"set " + KEY + b" 0 0 %d noreply\r\n%s\r\n"
+    def store(self, keys: Sequence[int], sizes: Sequence[int], ttl_s: int = 0) -> None:
+        command = b"set " + KEY + b" 0 %d" % ttl_s + b" %d noreply\r\n%s\r\n"
         self.ask(b"".join([command % (key, size, FILLING[:size]) for key, size in zip(keys, sizes)]) + b"mn\r\n", b"MN\r\n")
 
     def missing(self, keys: Sequence[int]) -> list[int]:
@@ -66,8 +66,9 @@ class RedisCache(Cache):
     def ask_all(self, commands: bytes) -> bytes:
         return self.ask(commands + b"PING\r\n", b"+PONG\r\n")
 
-    def store(self, keys: Sequence[int], sizes: Sequence[int]) -> None:
-        command = b"*3\r\n$3\r\nSET\r\n$%d\r\n" % KEY_SIZE + KEY + b"\r\n$%d\r\n%s\r\n"
+    def store(self, keys: Sequence[int], sizes: Sequence[int], ttl_s: int = 0) -> None:
+        ttl = b"$2\r\nEX\r\n$%d\r\n%d\r\n" % (len(str(ttl_s)), ttl_s) if ttl_s else b""
+        command = b"*%d\r\n$3\r\nSET\r\n$%d\r\n" % (5 if ttl_s else 3, KEY_SIZE) + KEY + b"\r\n$%d\r\n%s\r\n" + ttl
         self.ask_all(b"".join([command % (key, size, FILLING[:size]) for key, size in zip(keys, sizes)]))
 
     def missing(self, keys: Sequence[int]) -> list[int]:

@@ -22,15 +22,15 @@ RUN = types.SimpleNamespace(fewer_keys=1000)
 
 
 class Keeper:
-    """Evicts nothing. It takes 'fixed_mb', and 10 bytes beside each key and value."""
+    """Evicts nothing. It takes 'fixed_mb', and 10 bytes beside each key and value, or 14 with a TTL."""
 
     def __init__(self, fixed_mb: int = 0) -> None:
         self.sizes: dict[int, int] = {}
         self.fixed_mb = fixed_mb
         self.server = self
 
-    def store(self, keys: Sequence[int], sizes: Sequence[int]) -> None:
-        self.sizes.update(zip(keys, sizes))
+    def store(self, keys: Sequence[int], sizes: Sequence[int], ttl_s: int = 0) -> None:
+        self.sizes.update((key, size + 4 * (ttl_s > 0)) for key, size in zip(keys, sizes))
 
     def missing(self, keys: Sequence[int]) -> list[int]:
         return [key for key in keys if key not in self.sizes]
@@ -54,6 +54,7 @@ class Figures(unittest.TestCase):
     def test_key_and_value_do_not_count(self) -> None:
         with caches(0, 0):
             self.assertEqual(footprint.bytes_per_item(RUN, "any"), [10] * 5)
+            self.assertEqual(footprint.bytes_per_item(RUN, "any", footprint.TTL_S), [14] * 5)
 
     def test_only_the_last_third_of_requests_counts(self) -> None:
         self.assertEqual(footprint.replay([[1, 2, 3, 4], [5, 6, 7, 8], [1, 5, 8, 9]], Keeper()), 0.25)
