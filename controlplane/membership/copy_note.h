@@ -33,7 +33,10 @@ enum copy_note_kind {
 	COPY_NOTE_REACHED = 14,
 	COPY_NOTE_UNREACHED = 15,
 	COPY_NOTE_ABSTAINED = 16, /* reaches neither it nor the asker on the data network */
-	COPY_NOTE_STATUS = 17,    /* owner, in answer to WANT: obstacle */
+	/* owner, in answer to WANT: obstacle. While the move waits behind other copies, 'bytes' counts
+	 * all that the owner has sent. Release 0.6.0 leaves it 0.
+	 */
+	COPY_NOTE_STATUS = 17,
 	/* owner, to the target of a move: ask for the next epoch. A backup also gets the entry's epoch
 	 * and change, in 'items' the milliseconds until the owner's next save, and in 'version' the
 	 * result of recovery_newest_save(), which release 0.6.0 leaves 0.

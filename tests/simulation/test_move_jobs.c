@@ -6,6 +6,7 @@
 
 #include "controlplane/admin/cluster_json.h"
 #include "controlplane/cluster/cluster_moves.h"
+#include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/placement/contract.h"
 #include "dataplane/replication/replication_state.h"
 #include "dataplane/wire/wire_partition.h"
@@ -264,6 +265,30 @@ QUIET_SCENE(a_move_says_that_it_waits_for_a_new_backup, THREE_NODES)
 	CU_ASSERT_EQUAL(last_at(sim, 0).items, 0);
 }
 
+/* In variant 0 the move waits for another partition's move, and in 1 for a backup of its own. */
+QUIET_SCENES(a_move_waits_behind_a_slow_copy_while_that_advances, 2, THREE_NODES)
+{
+	const uint32_t partition = variant == 0 ? P + 1 : P;
+	char error[CLUSTER_ERROR_SIZE];
+	uint32_t other;
+
+	fill_slow(sim);
+	if (variant == 0) {
+		migrator_at(sim, 0)->manager->options.giving_max = 1;
+		CU_ASSERT_EQUAL(import(sim, 1, P), 0);
+	} else {
+		CU_ASSERT_EQUAL_FATAL(placement_set_copies(cluster_at(sim, 0), 2, error), 0);
+	}
+	run_ms(sim, 1000);
+	other = view_at(sim, 0).peer == sim_node_id(1) ? 2 : 1;
+	CU_ASSERT_EQUAL(import(sim, other, partition), 0);
+	run_ms(sim, node_at(sim, 0)->options.migration.prepare_ms_max + 1000);
+	CU_ASSERT_EQUAL(counter_at(sim, other, "migrations_in_failed"), 0);
+	CU_ASSERT_FALSE(serves(sim, other, partition));
+	migrator_set_rate(migrator_at(sim, 0), 0);
+	RUN_UNTIL(sim, WAIT_MS_MAX, serves(sim, other, partition));
+}
+
 QUIET_SCENE(after_a_move_with_one_copy_any_worker_still_answers_reads, THREE_NODES)
 {
 	fill(sim);
@@ -456,6 +481,7 @@ int main(void)
 		UNIT_TEST(a_backup_that_dies_has_failed_but_not_one_that_is_still_joining),
 		UNIT_TEST(a_move_with_two_copies_is_announced_and_listed_at_both_ends),
 		UNIT_TEST(a_move_says_that_it_waits_for_a_new_backup),
+		UNIT_TEST(a_move_waits_behind_a_slow_copy_while_that_advances),
 		UNIT_TEST(the_owner_serves_while_the_voters_disks_hang),
 		UNIT_TEST(the_source_may_redirect_once_the_target_knows_of_the_swap),
 		UNIT_TEST(the_source_of_a_single_copy_may_redirect_once_the_target_serves),

@@ -67,9 +67,19 @@ uint64_t move_source_peer(const struct replica *replica)
 	return replica->move->source.target;
 }
 
+/* Whether the move waits for a new backup of its partition, or for the copies of other partitions. */
+static bool waits_for_turn(const struct replica_manager *manager, const struct replica *replica)
+{
+	const struct sent_copy *copy = sending_find_new(replica);
+
+	return copy ? !copy->is_for_move : manager->sending_count >= manager->options.giving_max;
+}
+
 static void tell_status(struct replica_manager *manager, const struct replica *replica, uint64_t to,
 			uint64_t job, enum migration_reason obstacle)
 {
+	const uint64_t sent = manager->options.syncs->counters.bytes_sent;
+
 	manager->counters.refused_busy +=
 		obstacle == MIGRATION_AT_CAPACITY ||
 		(obstacle == MIGRATION_BUSY && to != replica->move->source.target);
@@ -77,6 +87,7 @@ static void tell_status(struct replica_manager *manager, const struct replica *r
 		     &(struct copy_note){ .kind = COPY_NOTE_STATUS,
 					  .partition = replica->partition,
 					  .copy = job,
+					  .bytes = waits_for_turn(manager, replica) ? sent : 0,
 					  .obstacle = obstacle });
 }
 

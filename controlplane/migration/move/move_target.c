@@ -111,8 +111,10 @@ void move_target_hear(const struct replica_manager *manager, struct replica *rep
 
 	if (note->copy != target->job)
 		return;
-	if (note->obstacle == MIGRATION_NO_REASON)
+	/* A move that waits for its turn advances with the copies ahead of it, however slow they are. */
+	if (note->obstacle == MIGRATION_NO_REASON || note->bytes > target->bytes_ahead)
 		target->advanced_ms = manager->now_ms;
+	target->bytes_ahead = RTE_MAX(target->bytes_ahead, note->bytes);
 	/* This node knows best that it has no memory, and a cancel is final. */
 	if (target->obstacle != MIGRATION_OUT_OF_MEMORY && target->obstacle != MIGRATION_CANCELLED)
 		target->obstacle = migration_read_reason(note->obstacle);
