@@ -51,6 +51,11 @@ static uint32_t count_free_cpus(const struct daemon *daemon)
 	return (uint32_t)MAX(MIN(host_cpu_time(&daemon->host) - own, unloaded), 0);
 }
 
+static bool is_ordered(const struct ordered_rate *rate, uint64_t option)
+{
+	return rate->lasting != 0 && rate->lasting != option;
+}
+
 static uint32_t find_traits(const struct daemon *daemon)
 {
 	const struct client_endpoint *announced =
@@ -64,6 +69,9 @@ static uint32_t find_traits(const struct daemon *daemon)
 		traits |= NODE_TRAIT_FEW_WORKERS;
 	if (node_watch_is_saturated(daemon->watches.node))
 		traits |= NODE_TRAIT_SATURATED;
+	if (is_ordered(&daemon->steering.rate, daemon->options->migration_rate) ||
+	    is_ordered(&daemon->steering.total_rate, daemon->options->migration_total_rate))
+		traits |= NODE_TRAIT_RATE_ORDERED;
 	return traits;
 }
 

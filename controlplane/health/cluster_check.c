@@ -477,6 +477,7 @@ uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *p
 	cluster_advise_votes_file(&findings);
 	cluster_advise_partitions(&findings);
 	cluster_advise_workers(&findings);
+	cluster_advise_rates(&findings);
 	cluster_advise_sealing(&findings);
 	cluster_advise_clocks(&findings);
 	cluster_advise_transactions(&findings);

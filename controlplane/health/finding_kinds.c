@@ -184,6 +184,11 @@ static const struct finding_kind {
 	  "Set `users.file`, and `data.clear: refuse`." },
 	{ "ports_unknown", "notice", "A member has not told of its ports and certificates.",
 	  "See that it runs, or try a longer `--timeout`." },
+	{ "rate_ordered", "advice",
+	  "A command has limited a member's copies, and its options do not have that limit. This "
+	  "appears only on a terminal or with `--wide`.",
+	  "Give `godwitctl migrations total-rate` or `rate` the option's value at that member, "
+	  "usually `none`." },
 	{ "rebalancing", "problem", "Partitions are moving, or wait for their turn.",
 	  "Stop no node until `godwitctl migrations` shows none." },
 	{ "requests_failing", "problem",
@@ -212,6 +217,9 @@ static const struct finding_kind {
 	  "Give all members the same value. Check with `--accept-mixed-settings` meanwhile." },
 	{ "snapshot_failed", "problem", "A member cannot save its snapshot.",
 	  "Do not stop it. `godwitctl snapshot status` says what to repair." },
+	{ "stays_empty", "advice",
+	  "A member has no copies, because its share or its memory is too small for one partition.",
+	  "Give it more `storage.memory` or `cluster.weight`." },
 	{ "stopped", "problem",
 	  "A member with a weight or a vote was stopped, and has not started again.",
 	  "Start it, or run `godwitctl cluster remove NODE`." },

@@ -55,6 +55,9 @@ void cluster_advise_partitions(struct findings *findings);
 /* Advises about members whose workers are saturated, or are busy beside free CPUs. */
 void cluster_advise_workers(struct findings *findings);
 
+/* Gives advice about the first member whose copies are limited by a command. */
+void cluster_advise_rates(struct findings *findings);
+
 /* Reports members that were stopped and are not back, moves that are pending, and members that have no partitions yet. */
 void cluster_check_shares(struct findings *findings);
 

@@ -93,4 +93,36 @@ test_no_copy_fails_under_the_lowest_total_rate() {
 	expect_no_failed_copy a b c
 }
 
+# The sources serve only some of the 64 moves at once, and the others wait for longer than a move may stand still.
+test_no_move_fails_while_it_waits_for_its_turn() {
+	form_filled 200 8000
+	watch_link hub data-d 36 start_d --set migration.total_rate=1M --set migration.jobs=64
+	expect_equal "failed migrations" "$(counter d migrations_in_failed)" 0
+	ctl d migrations total-rate 100M >/dev/null
+	await_check 60 d
+	expect_no_failed_copy a b c
+	expect_match "the advice at another node" "$(ctl a --wide cluster check)" 'd has a limit for copies'
+	ctl a cluster check | grep -q 'limit for copies' && fail "a pipe gets the advice"
+	ctl d migrations total-rate 1M >/dev/null
+	wait_until 10 has_no_ordered_rate a
+}
+
+has_no_ordered_rate() {
+	! ctl "$1" --wide cluster check | grep -q 'limit for copies'
+}
+
+test_the_check_names_a_node_that_is_too_small_for_any_partition() {
+	PRODUCTION_HOSTS+=(d)
+	production_form --set storage.partitions=8
+	fill_cluster 160 8000
+	PRODUCTION_OPTIONS+=(--set storage.memory=16M)
+	start_d
+	wait_until 30 is_said_to_stay_empty
+	await_check 30 a
+}
+
+is_said_to_stay_empty() {
+	ctl a cluster check | grep -q 'd has no copy of any partition'
+}
+
 run_tests
