@@ -221,8 +221,9 @@ static uint64_t waiting_size_of(const struct connection *connection)
 	if (connection->is_writable && !connection->is_readable)
 		return 0;
 	getsockopt(connection->fd, SOL_SOCKET, SO_MEMINFO, sizes, &size);
+	/* TCP has its unsent bytes in the first of the last two, and a Unix socket in the second. */
 	return held_size_of(connection) + sizes[SK_MEMINFO_RMEM_ALLOC] +
-	       sizes[SK_MEMINFO_WMEM_QUEUED];
+	       RTE_MAX(sizes[SK_MEMINFO_WMEM_QUEUED], sizes[SK_MEMINFO_WMEM_ALLOC]);
 }
 
 void front_stall_free_sockets(struct front *front)

@@ -26,6 +26,10 @@
  */
 #define TRIM_MS 5000u
 #define TRIM_SIZE ((uint64_t)8 << 20)
+/* Version 1 does not tell the kernel's sockets and page tables from its cached names of files. The
+ * first take less than this share of the limit, so more is not counted.
+ */
+#define KERNEL_SHARE_MAX 16u
 #define TEXT_SIZE 8192u
 
 enum file { FILE_STAT, FILE_KERNEL, FILE_SOCKETS, FILE_STATM, FILE_COUNT };
@@ -125,10 +129,11 @@ static uint64_t read_group(const struct memory_gauge *gauge)
 {
 	char text[TEXT_SIZE];
 	const bool is_v1 = strstr(read_text(gauge->files[FILE_STAT], text), "total_rss ");
-	uint64_t bytes = sum_lines(text, is_v1 ? lines_v1 : lines_v2);
+	const uint64_t listed = sum_lines(text, is_v1 ? lines_v1 : lines_v2);
+	const uint64_t kernel = strtoull(read_text(gauge->files[FILE_KERNEL], text), NULL, 10);
+	const uint64_t sockets = strtoull(read_text(gauge->files[FILE_SOCKETS], text), NULL, 10);
 
-	bytes += strtoull(read_text(gauge->files[FILE_KERNEL], text), NULL, 10);
-	return bytes + strtoull(read_text(gauge->files[FILE_SOCKETS], text), NULL, 10);
+	return listed + MIN(kernel, gauge->group_bytes / KERNEL_SHARE_MAX) + sockets;
 }
 
 static uint64_t read_resident(const struct memory_gauge *gauge)

@@ -1,30 +1,59 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Fills the cache of test_crowded_cache.sh, and watches its control groups.
+"""Loads the caches of test_crowded_cache.sh, and watches their control groups.
 
-    crowded_cache.py fill HOST FOLDER MIB VALUE-SIZE    writes so much by TLS; FOLDER is that of 'godwitctl init'
+    crowded_cache.py fill FOLDER HOST MIB VALUE-SIZE    writes so much to keys that the host owns; FOLDER is that of 'godwitctl init'
+    crowded_cache.py burst FOLDER HOST COUNT            connects so many clients, which then all send pipelines and read nothing
     crowded_cache.py watch FILE GROUP...                keeps in FILE the most MiB that a group could not have reclaimed
 
 Version 1 of control groups counts sockets apart, and does not enforce their sum with the rest. So the watcher adds them.
 """
+import contextlib
 import os
 import pathlib
+import resource
 import ssl
 import sys
 import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 
 from resp_link import Link
 
 OK = b"+OK\r\n"
 
 
-def fill(host: str, folder: str, mib: str, value_size: str) -> None:
-    link = Link(f"{host}:6380", ssl.create_default_context(cafile=f"{folder}/ca.pem"))
+def log_in(folder: str, address: str, tls: ssl.SSLContext) -> Link:
+    link = Link(address, tls)
     assert link.ask("AUTH", "admin", pathlib.Path(folder, "admin.secret").read_bytes().strip()) == OK
+    return link
+
+
+def fill(folder: str, host: str, mib: str, value_size: str) -> None:
+    link = log_in(folder, f"{host}:7380", ssl.create_default_context(cafile=f"{folder}/ca.pem"))
+    replies = link.ask_all([["EXISTS", f"{{{tag}}}"] for tag in range(5000)])
+    own_tags = [tag for tag, reply in enumerate(replies) if not reply.startswith(b"-MOVED")]
     value = b"v" * int(value_size)
-    step = max(200_000 // len(value), 1)
+    step = max(500_000 // len(value), 1)
     for first in range(0, (int(mib) << 20) // len(value), step):
-        replies = set(link.ask_all([["SET", f"filler:{number}", value] for number in range(first, first + step)]))
-        assert replies == {OK}, replies
+        keys = [f"{{{own_tags[number % len(own_tags)]}}}{number}" for number in range(first, first + step)]
+        replies = link.ask_all([["SET", key, value] for key in keys])
+        assert set(replies) == {OK}, set(replies)
+
+
+def burst(folder: str, host: str, count: str) -> None:
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    tls = ssl.create_default_context(cafile=f"{folder}/ca.pem")
+    with ThreadPoolExecutor(16) as pool:
+        crowd = list(pool.map(lambda _: log_in(folder, f"{host}:6380", tls), range(int(count))))
+    assert crowd[0].ask("SET", "page", b"p" * 1000) == OK
+    for link in crowd:
+        link.socket.setblocking(False)
+        with contextlib.suppress(OSError):
+            link.socket.send(b"GET page\r\n" * 10_000)
+    began = time.monotonic()
+    assert log_in(folder, f"{host}:6380", tls).ask("PING") == b"+PONG\r\n"
+    print(f"a new client was served after {time.monotonic() - began:.1f} s")
+    time.sleep(2)
 
 
 def charged_bytes(group: pathlib.Path) -> int:
@@ -46,7 +75,5 @@ def watch(result: str, *groups: str) -> None:
 
 
 if __name__ == "__main__":
-    if sys.argv[1] == "fill":
-        fill(*sys.argv[2:])
-    else:
-        watch(*sys.argv[2:])
+    COMMANDS: dict[str, Callable[..., None]] = {"fill": fill, "burst": burst, "watch": watch}
+    COMMANDS[sys.argv[1]](*sys.argv[2:])

@@ -52,10 +52,18 @@ cache_launch() {
 	GODWITD=$WORK/in-group-$1 production_launch "$1" --set node.name="$1" "${@:2}"
 }
 
-# fill MIB VALUE-SIZE
+# fill MIB VALUE-SIZE NODE...: writes so much to each node.
 fill() {
-	in_net hub python3 -B "$HELPER" fill 10.77.0.1 "$WORK/secrets" "$@" >"$WORK/output" 2>&1 || fail "the cache was not filled"
+	local node pid pids=()
+	for node in "${@:3}"; do
+		in_net hub python3 -B "$HELPER" fill "$WORK/secrets" "$(data_address "$node")" "$1" "$2" >"$WORK/fill-$node.log" 2>&1 &
+		pids+=($!)
+	done
+	for pid in "${pids[@]}"; do
+		wait "$pid" || fail "a write was refused"
+	done
 	expect_at_most "evicted items" 1 "$(metric evicted_total)"
+	echo "# a full node has $(data_mib) MiB of data"
 }
 
 # metric NAME: prints its sum at the node a.
@@ -67,11 +75,21 @@ data_mib() {
 	echo $(($(metric item_bytes) >> 20))
 }
 
-# crowd KIND COUNT: those careless clients come to the node a, and all of them get a connection.
+# crowd KIND COUNT: those clients of careless.py come to the node a, until all of them have got a connection.
 crowd() {
+	wait_until 120 crowd_connects "$@"
+}
+
+crowd_connects() {
 	in_net hub python3 -B "$TOP/tests/integration/careless.py" "$1" "$2" 2 10.77.0.1 "$WORK/secrets" >"$WORK/output" 2>&1 || fail "careless.py $*"
-	echo "# $*: peak $(cat "$WORK/peak") MiB, data $(data_mib) MiB, $(cat "$WORK/output")"
-	expect_at_most "clients that have connected" "$2" "$(grep -oP '"connected": \K[0-9]+' "$WORK/output")"
+	echo "# $*: peak $(cat "$WORK/peak") MiB, $(cat "$WORK/output")"
+	[ "$(grep -oP '"connected": \K[0-9]+' "$WORK/output")" -ge "$2" ]
+}
+
+# burst COUNT
+burst() {
+	in_net hub python3 -B "$HELPER" burst "$WORK/secrets" 10.77.0.1 "$1" >"$WORK/output" 2>&1 || fail "burst $1"
+	echo "# burst $1: peak $(cat "$WORK/peak") MiB, data $(data_mib) MiB, $(cat "$WORK/output")"
 }
 
 # expect_no_kill NODE...
@@ -89,35 +107,69 @@ has_room_for() {
 	[ "$(api a GET /metrics | awk '/^godwit_memory_bytes.*"(data|overhead|free)"/ { sum += $2 } END { printf "%d\n", sum / 2 ^ 20 }')" -ge "$1" ]
 }
 
-test_a_cache_lends_its_memory_to_a_crowd_and_gets_it_back() {
-	caches_prepare 256 --set data.workers=1
+# lone_cache LIMIT-MIB WORKERS [ARGUMENT...]
+lone_cache() {
+	caches_prepare "$1" --set data.workers="$2" "${@:3}"
 	cache_launch a --set cluster.join=10.77.0.1:7800 --set cluster.expect=1
 	wait_until "$READY_S_MAX" ctl a health --ready >/dev/null 2>&1
-	fill 256 4000
-	echo "# data $(data_mib) MiB"
+}
+
+# The buffers of these clients want half of the limit at once.
+test_a_cache_survives_a_burst_and_gets_its_memory_back() {
+	lone_cache 256 1
+	fill 220 4000 a
 	expect_at_most "MiB of data" 140 "$(data_mib)"
-	crowd stalled 600
+	burst 600
 	expect_no_kill a
 	wait_until 20 has_room_for 140
 }
 
-# join_beside_crowds WORKERS VALUE-SIZE DATA-MIB: three full caches of 1 GiB get a fourth member while the first crowd is there.
+test_a_cache_with_eight_workers_survives_all_careless_clients() {
+	local kind
+	lone_cache 1024 8
+	fill 1000 2400 a
+	burst 5000
+	for kind in stalled_memcached:1500 stalled_steps:1500 stalled_mget:1500 deaf:1500 slow:1500 unfinished:1500 writers:500 comparisons:10 \
+		uploads:250 stalled_http:50; do
+		crowd "${kind%:*}" "${kind#*:}"
+	done
+	expect_no_kill a
+}
+
+test_a_snapshot_costs_a_full_cache_no_items() {
+	local before
+	lone_cache 256 1 --set storage.snapshot="$WORK/a/snapshot"
+	fill 220 4000 a
+	before=$(data_mib)
+	ctl a snapshot save >"$WORK/output"
+	# The node writes past the cache of files if it can, so another program of its group fills that cache.
+	(echo $BASHPID >"$GROUP/a/cgroup.procs" && cksum "$WORK/a/snapshot" >"$WORK/output")
+	burst 1
+	expect_at_most "MiB of data" $((before - before / 16)) "$(data_mib)"
+	expect_no_kill a
+}
+
+test_a_store_is_told_which_option_takes_its_memory() {
+	caches_prepare 1024 --set data.workers=1 --set storage.mode=store
+	cache_launch a --set cluster.join=10.77.0.1:7800 --set cluster.expect=1
+	wait_until "$READY_S_MAX" ctl a health --ready >/dev/null 2>&1
+	expect_match "advice" "$(ctl a -o json cluster check || true)" 'large_reserve.*of its 972 MiB .*lower tcp.connections'
+}
+
+# join_beside_crowds WORKERS VALUE-SIZE DATA-MIB: three full caches of 1 GiB get a fourth member while a crowd is there.
 join_beside_crowds() {
-	local node kind
+	local node
 	caches_prepare 1024 --set data.workers="$1"
 	for node in a b c; do
 		cache_launch $node
 	done
-	wait_until 60 are_well a b c
-	fill 1400 "$2"
-	echo "# data $(data_mib) MiB"
+	await_check 60 a b c
+	fill 460 "$2" a b c
 	expect_at_most "MiB of data" "$3" "$(data_mib)"
-	(sleep 1 && cache_launch d) &
-	for kind in ${CROWDS:-stalled:1500 stalled_memcached:1500 deaf:1500 slow:1500 stalled_steps:1500 stalled_mget:1500 unfinished:1500 writers:500 \
-		comparisons:10 uploads:250 stalled_http:50}; do
-		crowd "${kind%:*}" "${kind#*:}"
-	done
-	wait_until 120 are_well a b c d
+	cache_launch d
+	burst 1500
+	crowd stalled 1500
+	await_check 120 a b c d
 	expect_no_kill a b c d
 }
 
@@ -130,7 +182,7 @@ test_full_caches_of_large_values_survive_crowds_and_a_join() {
 }
 
 test_full_caches_with_eight_workers_survive_crowds_and_a_join() {
-	join_beside_crowds 8 2400 500
+	join_beside_crowds 8 2400 650
 }
 
 run_tests

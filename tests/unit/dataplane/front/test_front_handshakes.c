@@ -8,6 +8,7 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
+#include "tests/unit/gauge_files.h"
 #include "tests/unit/tls_fixture.h"
 
 #define PATIENCE_MS 10000
@@ -110,6 +111,28 @@ static void a_handshake_has_a_deadline(void)
 	expect_arrival(&stage, "too long");
 	SSL_free(client);
 	end(&stage);
+}
+
+static void no_handshake_begins_while_memory_is_short(void)
+{
+	struct gauge_files files;
+	struct stage stage;
+	SSL *client;
+
+	gauge_files_open(&files, 0, NULL);
+	gauge_files_set_resident(&files, GAUGE_LIMIT_MIB);
+	memory_gauge_measure(files.gauge);
+	begin(&stage, (struct front_handshake_limits){ 4, NEVER_MS, NEVER_MS, 0 });
+	front_handshakes_set_gauge(stage.handshakes, files.gauge);
+	client = connect_client(&stage);
+	CU_ASSERT_FALSE(is_answered(client, 200));
+	gauge_files_set_resident(&files, 1);
+	memory_gauge_measure(files.gauge);
+	finish(client);
+	expect_arrival(&stage, "done");
+	SSL_free(client);
+	end(&stage);
+	gauge_files_close(&files);
 }
 
 static void further_handshakes_wait_for_a_place(void)
@@ -235,6 +258,7 @@ int main(void)
 		UNIT_TEST(a_handshake_has_a_deadline),
 		UNIT_TEST(haste_comes_to_an_end),
 		UNIT_TEST(a_client_that_has_left_gets_no_signature),
+		UNIT_TEST(no_handshake_begins_while_memory_is_short),
 		UNIT_TEST(further_handshakes_wait_for_a_place),
 		UNIT_TEST(a_slow_handshake_gives_way),
 		UNIT_TEST(a_slow_handshake_goes_on_while_connections_are_unused),

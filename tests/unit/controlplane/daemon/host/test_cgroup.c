@@ -50,7 +50,7 @@ static void put(const char *tree, const char *name, const char *text)
 
 static void the_smallest_limit_up_to_the_root_counts(void)
 {
-	char *tree = tree_create();
+	char *tree = tree_create(), folder[PATH_MAX];
 	struct cgroup_limits limits;
 
 	put(tree, "/proc/self/mountinfo",
@@ -68,6 +68,8 @@ static void the_smallest_limit_up_to_the_root_counts(void)
 	CU_ASSERT_EQUAL(limits.memory_bytes, 300000000);
 	CU_ASSERT_EQUAL(limits.cpu_percent, 150);
 	CU_ASSERT_EQUAL(limits.huge_bytes, 8388608);
+	cgroup_memory_folder(tree, folder);
+	CU_ASSERT_STRING_EQUAL(folder + strlen(tree), "/sys/fs/cgroup/a.slice");
 	put(tree, "/sys/fs/cgroup/a.slice/memory.max", "max\n");
 	cgroup_limits_read(&limits, tree, HUGE_PAGE);
 	CU_ASSERT_EQUAL(limits.memory_bytes, 800000000);

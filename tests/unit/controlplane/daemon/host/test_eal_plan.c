@@ -523,6 +523,55 @@ static void a_cache_that_could_outgrow_its_group_is_limited_unasked(void)
 		0);
 }
 
+#define CACHE "storage.mode=cache"
+#define PORTS "memcached.listen=11211", "resp.listen=6379"
+
+static void a_cache_on_plain_pages_keeps_only_a_margin(void)
+{
+	const struct host host = { .memory_bytes = GIB, .memory_is_limited = true };
+	struct options cache = IN_GROUP(1024, AUTO, MEMBER, PORTS, CACHE, "data.workers=4");
+	const struct options store = IN_GROUP(1024, AUTO, MEMBER, PORTS, "data.workers=4");
+
+	CU_ASSERT(cache.storage_memory >> 20 > 880 && store.storage_memory >> 20 < 600);
+	CU_ASSERT_EQUAL(cache.migration_jobs, 4);
+	CU_ASSERT_EQUAL(memory_plan_gauge(&cache, &host).group_bytes >> 20, 972);
+	CU_ASSERT_EQUAL(memory_plan_gauge(&store, &host).limit_bytes, 0);
+	CU_ASSERT_EQUAL(IN_GROUP(1024, AUTO, CACHE, "storage.memory=64M").storage_memory >> 20, 64);
+	cache.may_get_huge_pages = true;
+	CU_ASSERT_EQUAL(memory_plan_gauge(&cache, &host).limit_bytes, 0);
+	CU_ASSERT(memory_plan_reserve(&cache) >= memory_plan_reserve(&store));
+}
+
+static void a_cache_needs_room_for_the_pools_of_its_workers(void)
+{
+	struct options cache = IN_GROUP(1024, AUTO, MEMBER, PORTS, CACHE, "data.workers=8");
+	FILE *errors = fopen("/dev/null", "w");
+
+	cache.node_memory_max = 243 << 20;
+	CU_ASSERT_EQUAL(memory_plan_apply(&cache, errors), 1);
+	fclose(errors);
+}
+
+static bool advises(struct options options, const char *part)
+{
+	char text[256];
+
+	memory_plan_advise(&options, text, sizeof(text));
+	return part ? strstr(text, part) != NULL : text[0] == '\0';
+}
+
+static void a_large_reserve_names_the_option_that_frees_most(void)
+{
+	CU_ASSERT(advises(IN_GROUP(1024, AUTO, MEMBER, PORTS, "data.workers=4"),
+			  "lower data.workers,"));
+	CU_ASSERT(advises(IN_GROUP(1024, AUTO, PORTS, "storage.value_size_max=16M",
+				   "admin.extra_memory=300M"),
+			  "lower admin.extra_memory, where half of it frees 150 MiB"));
+	CU_ASSERT(advises(IN_GROUP(1024, AUTO, MEMBER, PORTS), NULL));
+	CU_ASSERT(advises(IN_GROUP(1024, AUTO, MEMBER, PORTS, "data.workers=4", CACHE), NULL));
+	CU_ASSERT(advises(IN_GROUP(0, MEMBER, PORTS, "data.workers=4"), NULL));
+}
+
 static void jobs_follow_the_workers(void)
 {
 	const struct options wide = IN_GROUP(8192, AUTO, MEMBER, "data.workers=16");
@@ -625,6 +674,9 @@ int main(void)
 		UNIT_TEST(the_longest_lists_fit_their_buffers),
 		UNIT_TEST(packet_buffers_decide_the_memory_of_dpdk),
 		UNIT_TEST(a_limit_of_the_process_must_fit_the_machine),
+		UNIT_TEST(a_cache_on_plain_pages_keeps_only_a_margin),
+		UNIT_TEST(a_cache_needs_room_for_the_pools_of_its_workers),
+		UNIT_TEST(a_large_reserve_names_the_option_that_frees_most),
 		UNIT_TEST(jobs_follow_the_workers),
 		UNIT_TEST(pipes_get_a_small_reserve_that_earlier_limits_hold),
 		UNIT_TEST(a_member_keeps_room_for_batches_and_streams),

@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What the gauge counts, and what it borrows for that. */
+#include <errno.h>
+
+#include "storage/memory/item_memory.h"
+#include "tests/unit/gauge_files.h"
+
+/* The plan leaves 16 MiB for the program, beside the margin. */
+#define SHARED_MIB 64u
+
+static struct gauge_files files;
+
+static int64_t room_mib(void)
+{
+	return memory_gauge_measure(files.gauge).room_bytes / (1 << 20);
+}
+
+static void memory_is_short_when_half_of_the_margin_is_used(void)
+{
+	gauge_files_open(&files, 0, NULL);
+	gauge_files_set_resident(&files, 80);
+	CU_ASSERT_EQUAL(room_mib(), 10);
+	gauge_files_set_resident(&files, 95);
+	CU_ASSERT_EQUAL(memory_gauge_ask(files.gauge).room_bytes, GAUGE_MIB(10));
+	CU_ASSERT_EQUAL(room_mib(), -5);
+	CU_ASSERT_EQUAL(memory_gauge_ask(files.gauge).over_bytes, 0);
+	gauge_files_set_resident(&files, 103);
+	CU_ASSERT_EQUAL(memory_gauge_measure(files.gauge).over_bytes, GAUGE_MIB(3));
+	gauge_files_close(&files);
+}
+
+static void version_2_counts_sockets_and_no_cached_files(void)
+{
+	gauge_files_open(&files, 100, (const char *const[]){ "memory.stat", NULL });
+	gauge_files_set_resident(&files, 40);
+	CU_ASSERT_EQUAL(room_mib(), 50);
+	gauge_files_put(&files, "memory.stat",
+			"anon 33554432\nfile 900000000\nkernel 507340032\nkernel_stack 1048576\n"
+			"pagetables 2097152\nsock 16777216\nshmem 8388608\nfile_dirty 5000000\n"
+			"anon_thp 33554432\ninactive_anon 33554432\nslab_reclaimable 500000000\n"
+			"slab_unreclaimable 4194304\nslab 504194304\n");
+	CU_ASSERT_EQUAL(room_mib(), 90 - (32 + 1 + 2 + 16 + 8 + 4));
+	gauge_files_close(&files);
+}
+
+static void version_1_has_files_for_the_kernel(void)
+{
+	gauge_files_open(&files, 160,
+			 (const char *const[]){ "memory.stat", "memory.kmem.usage_in_bytes",
+						"memory.kmem.tcp.usage_in_bytes", NULL });
+	gauge_files_put(&files, "memory.stat",
+			"cache 900000000\nrss 1048576\nshmem 8388608\ntotal_cache 900000000\n"
+			"total_rss 67108864\ntotal_rss_huge 67108864\ntotal_shmem 8388608\n");
+	gauge_files_put(&files, "memory.kmem.usage_in_bytes", "4194304\n");
+	gauge_files_put(&files, "memory.kmem.tcp.usage_in_bytes", "16777216\n");
+	CU_ASSERT_EQUAL(room_mib(), 150 - (64 + 8 + 4 + 16));
+	/* So much can only be the cached names of files. */
+	gauge_files_put(&files, "memory.kmem.usage_in_bytes", "104857600\n");
+	CU_ASSERT_EQUAL(room_mib(), 150 - (64 + 8 + 10 + 16));
+	gauge_files_close(&files);
+}
+
+static void other_processes_of_a_large_group_cost_nothing(void)
+{
+	gauge_files_open(&files, 4096, (const char *const[]){ "memory.stat", NULL });
+	gauge_files_set_resident(&files, 40);
+	gauge_files_put(&files, "memory.stat", "anon 3000000000\nsock 100000000\n");
+	CU_ASSERT_EQUAL(room_mib(), 50);
+	gauge_files_close(&files);
+}
+
+static void a_gauge_needs_the_resident_size(void)
+{
+	const struct memory_gauge_options options = { .limit_bytes = 1, .statm_path = "/no/statm" };
+
+	CU_ASSERT_EQUAL(memory_gauge_create(&files.gauge, &options, &files.bell), -ENOENT);
+}
+
+/* Returns the MiB that the items have after the housekeeper has looked at that time. */
+static uint32_t settle(struct item_memory *memory, uint32_t resident_mib, uint32_t covered_mib,
+		       uint64_t now_ms)
+{
+	gauge_files_set_resident(&files, resident_mib);
+	CU_ASSERT(memory_gauge_is_due(files.gauge, now_ms));
+	memory_gauge_settle(files.gauge, memory, GAUGE_MIB(covered_mib), now_ms);
+	CU_ASSERT_FALSE(memory_gauge_is_due(files.gauge, now_ms + 1));
+	return item_memory_slab_count(memory) / ((1u << 20) / ITEM_SLAB_SIZE);
+}
+
+static void the_items_give_way_at_once_and_get_their_memory_back_later(void)
+{
+	const struct item_memory_options options = { .limit_bytes = GAUGE_MIB(SHARED_MIB),
+						     .shared_bytes = GAUGE_MIB(SHARED_MIB) };
+	struct item_memory *memory;
+
+	gauge_files_open(&files, 0, NULL);
+	CU_ASSERT_FATAL(item_memory_create(&memory, &options) == 0);
+	CU_ASSERT_EQUAL(settle(memory, 16, 0, 1000), SHARED_MIB);
+	/* The index has borrowed these 10 MiB by itself. */
+	CU_ASSERT_EQUAL(settle(memory, 26, 10, 1010), SHARED_MIB);
+	CU_ASSERT_EQUAL(settle(memory, 46, 0, 1020), SHARED_MIB - 30);
+	CU_ASSERT_EQUAL(settle(memory, 1000, 0, 1030), SHARED_MIB / 8);
+	CU_ASSERT_EQUAL(settle(memory, 20, 0, 2000), SHARED_MIB / 8);
+	CU_ASSERT_EQUAL(settle(memory, 26, 0, 2500), SHARED_MIB / 8);
+	CU_ASSERT_EQUAL(settle(memory, 20, 0, 3000), SHARED_MIB - 10);
+	item_memory_destroy(memory);
+	gauge_files_close(&files);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(memory_is_short_when_half_of_the_margin_is_used),
+		UNIT_TEST(version_2_counts_sockets_and_no_cached_files),
+		UNIT_TEST(version_1_has_files_for_the_kernel),
+		UNIT_TEST(other_processes_of_a_large_group_cost_nothing),
+		UNIT_TEST(a_gauge_needs_the_resident_size),
+		UNIT_TEST(the_items_give_way_at_once_and_get_their_memory_back_later),
+		{ NULL, NULL },
+	};
+
+	return unit_run("memory_gauge", tests);
+}
