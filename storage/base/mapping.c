@@ -150,8 +150,17 @@ void mapping_join_pages(uint8_t *start, size_t size)
 		advise_within(start, size, MAPPING_HUGE_PAGE_SIZE, MADV_COLLAPSE);
 }
 
+/* The kernel frees no part of a transparent huge page until it has split the page. After
+ * MADV_DONTNEED it puts that off, and may kill a full container first. MADV_FREE splits at once.
+ */
 void mapping_discard(uint8_t *start, size_t size)
 {
+	const size_t edge = MIN(size, 2 * MAPPING_PAGE_SIZE);
+
+	if ((uintptr_t)start % MAPPING_HUGE_PAGE_SIZE != 0)
+		advise_within(start, edge, MAPPING_PAGE_SIZE, MADV_FREE);
+	if ((uintptr_t)(start + size) % MAPPING_HUGE_PAGE_SIZE != 0)
+		advise_within(start + size - edge, edge, MAPPING_PAGE_SIZE, MADV_FREE);
 	advise_within(start, size, MAPPING_PAGE_SIZE, MADV_DONTNEED);
 }
 
