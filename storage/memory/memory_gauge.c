@@ -38,11 +38,14 @@ enum file { FILE_STAT, FILE_KERNEL, FILE_SOCKETS, FILE_STATM, FILE_COUNT };
 static const char *const group_files[FILE_STATM] = { "memory.stat", "memory.kmem.usage_in_bytes",
 						     "memory.kmem.tcp.usage_in_bytes" };
 
-/* These lines of memory.stat count what the kernel cannot reclaim. */
-static const char *const lines_v1[] = { "total_rss", "total_shmem", NULL };
-static const char *const lines_v2[] = { "anon",       "shmem",  "sock",    "kernel_stack",
-					"pagetables", "percpu", "vmalloc", "slab_unreclaimable",
-					NULL };
+/* These lines of memory.stat count what the kernel cannot reclaim. Unlike "anon" and "rss", the first
+ * two include tmpfs, and the parts of huge pages that are no longer mapped but not yet free.
+ */
+static const char *const lines_v1[] = { "total_active_anon", "total_inactive_anon",
+					"total_unevictable", NULL };
+static const char *const lines_v2[] = { "active_anon",  "inactive_anon", "unevictable", "sock",
+					"kernel_stack", "pagetables",    "percpu",      "vmalloc",
+					"slab_unreclaimable", NULL };
 
 struct memory_gauge {
 	uint64_t limit_bytes;

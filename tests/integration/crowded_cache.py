@@ -60,7 +60,8 @@ def charged_bytes(group: pathlib.Path) -> int:
     stat = {name: int(number) for name, number in map(str.split, (group / "memory.stat").read_text().splitlines())}
     if "total_rss" not in stat:
         return int((group / "memory.current").read_text()) - stat["file"]
-    return stat["total_rss"] + sum(int((group / f"memory.kmem.{name}").read_text()) for name in ("usage_in_bytes", "tcp.usage_in_bytes"))
+    kernel = sum(int((group / f"memory.kmem.{name}").read_text()) for name in ("usage_in_bytes", "tcp.usage_in_bytes"))
+    return stat["total_active_anon"] + stat["total_inactive_anon"] + kernel
 
 
 def watch(result: str, *groups: str) -> None:

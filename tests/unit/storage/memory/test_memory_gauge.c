@@ -37,7 +37,8 @@ static void version_2_counts_sockets_and_no_cached_files(void)
 	gauge_files_put(&files, "memory.stat",
 			"anon 33554432\nfile 900000000\nkernel 507340032\nkernel_stack 1048576\n"
 			"pagetables 2097152\nsock 16777216\nshmem 8388608\nfile_dirty 5000000\n"
-			"anon_thp 33554432\ninactive_anon 33554432\nslab_reclaimable 500000000\n"
+			"anon_thp 33554432\ninactive_anon 33554432\nactive_anon 8388608\n"
+			"slab_reclaimable 500000000\n"
 			"slab_unreclaimable 4194304\nslab 504194304\n");
 	CU_ASSERT_EQUAL(room_mib(), 90 - (32 + 1 + 2 + 16 + 8 + 4));
 	gauge_files_close(&files);
@@ -50,7 +51,8 @@ static void version_1_has_files_for_the_kernel(void)
 						"memory.kmem.tcp.usage_in_bytes", NULL });
 	gauge_files_put(&files, "memory.stat",
 			"cache 900000000\nrss 1048576\nshmem 8388608\ntotal_cache 900000000\n"
-			"total_rss 67108864\ntotal_rss_huge 67108864\ntotal_shmem 8388608\n");
+			"total_rss 33554432\ntotal_shmem 8388608\ninactive_anon 1048576\n"
+			"total_inactive_anon 67108864\ntotal_active_anon 8388608\n");
 	gauge_files_put(&files, "memory.kmem.usage_in_bytes", "4194304\n");
 	gauge_files_put(&files, "memory.kmem.tcp.usage_in_bytes", "16777216\n");
 	CU_ASSERT_EQUAL(room_mib(), 150 - (64 + 8 + 4 + 16));
