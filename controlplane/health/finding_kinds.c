@@ -116,7 +116,7 @@ static const struct finding_kind {
 	  "cluster needs `cluster.expect` or `cluster.bootstrap`." },
 	{ "large_reserve", "advice",
 	  "This node reserves over a third of `node.memory_max` for buffers. A cache on plain "
-	  "pages reserves none.",
+	  "pages reserves none. This appears only on a terminal or with `--wide`.",
 	  "Lower the option that the text names, or give the node more memory." },
 	{ "large_tag", "advice", "The keys of one hash tag take much of a node's memory.",
 	  "Give them many different tags, or none." },

@@ -153,7 +153,7 @@ test_a_store_is_told_which_option_takes_its_memory() {
 	caches_prepare 1024 --set data.workers=1 --set storage.mode=store
 	cache_launch a --set cluster.join=10.77.0.1:7800 --set cluster.expect=1
 	wait_until "$READY_S_MAX" ctl a health --ready >/dev/null 2>&1
-	expect_match "advice" "$(ctl a -o json cluster check || true)" 'large_reserve.*of its 972 MiB .*lower tcp.connections'
+	expect_match "advice" "$(ctl a --wide -o json cluster check || true)" 'large_reserve.*of its 972 MiB .*lower tcp.connections'
 }
 
 # join_beside_crowds WORKERS VALUE-SIZE DATA-MIB: three full caches of 1 GiB get a fourth member while a crowd is there.

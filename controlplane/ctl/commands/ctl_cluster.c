@@ -228,8 +228,10 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 	advise_on_tags(ctl, cluster);
 	if (!is_detailed && !is_strict)
 		drop_problems(json_object_get(cluster, "advice"), "flapping");
-	if (!is_detailed)
+	if (!is_detailed) {
 		drop_problems(json_object_get(cluster, "advice"), "rate_ordered");
+		drop_problems(json_object_get(cluster, "advice"), "large_reserve");
+	}
 	if (is_loss_accepted)
 		drop_problems(json_object_get(cluster, "problems"), "items_lost");
 	if (is_mix_accepted) {
