@@ -73,7 +73,7 @@ struct item_memory *shard_memory(const struct shard *shard);
 /* A shard can evict only what it owns. Left alone, the fullest node would give up all of that for the copies of others. So owners evict for it. */
 
 bool shard_evicts(const struct shard *shard);
-/* Whether it had to evict just now. */
+/* Whether it had to evict just now or, while partitions arrive, within the last seconds. */
 bool shard_is_full(const struct shard *shard);
 /* Bytes of keys and values: the mean of the partitions in use that are no copies. */
 uint64_t shard_mean_owned_bytes(const struct shard *shard);

@@ -451,6 +451,32 @@ static void batches_wait_until_the_owner_has_evicted(void)
 	pair_end(pair);
 }
 
+/* The owner gets little CPU, so its batches come far apart, and the backup evicts nothing in between. */
+static void batches_wait_also_after_a_pause_of_the_owner(void)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)4 << 20, EVICTION_ON);
+
+	for (uint32_t p = 0; p < PARTITIONS / 2; p++)
+		open_copy(pair, p);
+	for (uint64_t number = 1; number <= 300000; number++) {
+		bool is_copied =
+			fixture_partition_of(&number, sizeof(number), PARTITIONS) < PARTITIONS / 2;
+
+		fixture_put(is_copied ? &pair->owner : &pair->other, number, 0);
+		if (number % 16 != 0)
+			continue;
+		travel(pair);
+		pass_time(pair, 1);
+		if (pair->copied.flags & WIRE_COPIED_CROWDED)
+			break;
+	}
+	shard_note_arrival(pair->other.shard);
+	for (uint32_t ms = 0; ms < 100; ms++)
+		pass_time(pair, 1);
+	CU_ASSERT_TRUE(batches_wait(pair));
+	pair_end(pair);
+}
+
 /* Partition 0 has a copy, at a cache that has memory for one more item only after a grace period. Key 0 is of that partition. */
 static struct pair *pair_without_memory(void)
 {
@@ -776,6 +802,7 @@ int main(void)
 		UNIT_TEST(a_full_backup_that_is_flushed_has_writes_repeated),
 		UNIT_TEST(an_owner_evicts_for_a_full_backup),
 		UNIT_TEST(batches_wait_until_the_owner_has_evicted),
+		UNIT_TEST(batches_wait_also_after_a_pause_of_the_owner),
 		UNIT_TEST(a_burst_is_acknowledged_up_to_the_write_that_waits),
 		UNIT_TEST(refusals_behind_a_write_that_waits_do_not_stop_the_stream),
 		UNIT_TEST(an_answer_without_a_version_falls_with_the_write_before_it),
