@@ -58,7 +58,7 @@ def bytes_per_item(run: Run, name: str, ttl_s: int = 0) -> list[float]:
     return found
 
 
-def measure_bytes(run: Run, ttl_s: int = 0) -> None:
+def compare_bytes(run: Run, ttl_s: int) -> None:
     counts = ", ".join(f"{count / run.fewer_keys:g}" for count in MILLIONS)
     suffix = "_with_ttl" if ttl_s else ""
     print(f"bytes per item{' with a TTL' if ttl_s else ''} beside key and value, at {counts} million")
@@ -70,8 +70,12 @@ def measure_bytes(run: Run, ttl_s: int = 0) -> None:
             run.efficiency[row_of(f"bytes_per_item{suffix}", name)] = statistics.mean(found[name])
 
 
+def measure_bytes(run: Run) -> None:
+    compare_bytes(run, 0)
+
+
 def measure_bytes_with_ttl(run: Run) -> None:
-    measure_bytes(run, TTL_S)
+    compare_bytes(run, TTL_S)
 
 
 @dataclasses.dataclass
