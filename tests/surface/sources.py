@@ -57,7 +57,7 @@ def commands(program: pathlib.Path) -> Iterator[str]:
 
 def problems(tree: pathlib.Path) -> set[str]:
     """No cluster has all problems of `cluster check` at once, so their names are read from the calls that report them."""
-    return found_in(tree / "controlplane", r'(?:cluster_check_(?:found|notice)\(\s*\w+|add\(findings|advise\(\w+, node),\s*"(\w+)"')
+    return found_in(tree / "controlplane", r'(?:cluster_check_(?:found|notice)\(\s*&?\w+|add\(findings|advise\(\w+, node),\s*"(\w+)"')
 
 
 def chart_values(tree: pathlib.Path) -> Iterator[str]:
