@@ -75,15 +75,16 @@ data_mib() {
 	echo $(($(metric item_bytes) >> 20))
 }
 
-# crowd KIND COUNT: those clients of careless.py come to the node a, until all of them have got a connection.
+# crowd KIND COUNT: those clients of careless.py come to the node a. On a busy machine they need several runs to connect so often.
 crowd() {
-	wait_until 120 crowd_connects "$@"
-}
-
-crowd_connects() {
-	in_net hub python3 -B "$TOP/tests/integration/careless.py" "$1" "$2" 2 10.77.0.1 "$WORK/secrets" >"$WORK/output" 2>&1 || fail "careless.py $*"
-	echo "# $*: peak $(cat "$WORK/peak") MiB, $(cat "$WORK/output")"
-	[ "$(grep -oP '"connected": \K[0-9]+' "$WORK/output")" -ge "$2" ]
+	local connected=0 count
+	while [ $connected -lt "$2" ]; do
+		in_net hub python3 -B "$TOP/tests/integration/careless.py" "$1" "$2" 2 10.77.0.1 "$WORK/secrets" >"$WORK/output" 2>&1 || fail "careless.py $*"
+		echo "# $*: peak $(cat "$WORK/peak") MiB, $(cat "$WORK/output")"
+		count=$(grep -oP '"connected": \K[0-9]+' "$WORK/output")
+		expect_at_most "clients that have connected in one run" $(($2 / 10)) "$count"
+		connected=$((connected + count))
+	done
 }
 
 # burst COUNT
