@@ -43,9 +43,10 @@ static const char *const group_files[FILE_STATM] = { "memory.stat", "memory.kmem
  */
 static const char *const lines_v1[] = { "total_active_anon", "total_inactive_anon",
 					"total_unevictable", NULL };
-static const char *const lines_v2[] = { "active_anon",  "inactive_anon", "unevictable", "sock",
-					"kernel_stack", "pagetables",    "percpu",      "vmalloc",
-					"slab_unreclaimable", NULL };
+static const char *const lines_v2[] = { "active_anon", "inactive_anon", "unevictable",
+					"sock",        "kernel_stack",  "pagetables",
+					"percpu",      "vmalloc",       "slab_unreclaimable",
+					NULL };
 
 struct memory_gauge {
 	uint64_t limit_bytes;

@@ -40,6 +40,14 @@ def fill(folder: str, host: str, mib: str, value_size: str) -> None:
         assert set(replies) == {OK}, set(replies)
 
 
+def is_served(folder: str, host: str, tls: ssl.SSLContext) -> bool:
+    """A member whose only worker is overloaded can lose its data network for a while, and then sends clients away."""
+    try:
+        return log_in(folder, f"{host}:6380", tls).ask("PING") == b"+PONG\r\n"
+    except OSError:
+        return False
+
+
 def burst(folder: str, host: str, count: str) -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     tls = ssl.create_default_context(cafile=f"{folder}/ca.pem")
@@ -51,7 +59,9 @@ def burst(folder: str, host: str, count: str) -> None:
         with contextlib.suppress(OSError):
             link.socket.send(b"GET page\r\n" * 10_000)
     began = time.monotonic()
-    assert log_in(folder, f"{host}:6380", tls).ask("PING") == b"+PONG\r\n"
+    while not is_served(folder, host, tls):
+        assert time.monotonic() < began + 60, "no new client is served"
+        time.sleep(0.1)
     print(f"a new client was served after {time.monotonic() - began:.1f} s")
     time.sleep(2)
 

@@ -169,6 +169,7 @@ join_beside_crowds() {
 	expect_at_most "MiB of data" "$3" "$(data_mib)"
 	cache_launch d
 	burst 1500
+	wait_until 60 ctl a health >/dev/null 2>&1
 	crowd stalled 1500
 	await_check 120 a b c d
 	expect_no_kill a b c d
