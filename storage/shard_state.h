@@ -60,12 +60,10 @@ struct shard {
 	struct flush_sweep flushes;
 	struct hidden_sweep hidden;
 	struct shard_loan loan;
-	struct slot_walk growth; /* over the items whose entries move to another table */
-	uint32_t growth_debt;    /* inserts since the last step of growth */
-	uint32_t busy_slices;    /* that have left the growth alone */
-	bool has_timed_versions; /* see version_first_sequence() */
-	uint64_t now_ms;         /* of the last background slice */
-	uint64_t item_shift_ms;  /* see shard_set_item_shift() */
+	uint32_t unmoved_inserts; /* since the last move of entries that an insert has made */
+	bool has_timed_versions;  /* see version_first_sequence() */
+	uint64_t now_ms;          /* of the last background slice */
+	uint64_t item_shift_ms;   /* see shard_set_item_shift() */
 	/* So many bytes of parts are no longer published, and are still held by replication
 	 * streams.
 	 */
@@ -75,13 +73,11 @@ struct shard {
 	uint64_t retired_ms;     /* when an item was last retired, by background slices */
 	uint64_t memory_share;   /* of the node's limit, in bytes, if all its shards had the same */
 	uint32_t shard_count;    /* of the node */
-	uint64_t
-		slots_borrowed; /* bytes, beyond what the index has borrowed for slots (housekeeper) */
-	uint64_t shortages;     /* allocations that found no free block at first */
-	bool is_reserve_open;   /* naturally atomic */
-	uint32_t refused_size;  /* bytes of the item that last found no memory */
-	uint64_t full_until_ms; /* it had to evict shortly before */
-	bool is_asked_to_evict; /* by a backup */
+	uint64_t shortages;      /* allocations that found no free block at first */
+	bool is_reserve_open;    /* naturally atomic */
+	uint32_t refused_size;   /* bytes of the item that last found no memory */
+	uint64_t full_until_ms;  /* it had to evict shortly before */
+	bool is_asked_to_evict;  /* by a backup */
 	struct large_uploads *uploads;
 	struct large_reads *reads;
 	struct large_checks *large_checks;
@@ -91,7 +87,7 @@ struct shard {
 	/* So many partitions have chunks of slots to evacuate, the last of them from this place on. */
 	uint32_t evacuating;
 	uint32_t evacuating_place;
-	/* The sizes of the index and of the slots' space were last looked at then. */
+	/* The size of the slots' space was last looked at then. */
 	uint64_t reviewed_ms;
 	/* These are in the order of 'partitions'. */
 	struct shelf *shelves;
@@ -198,8 +194,8 @@ static inline enum status shard_retry_if_sweeping(const struct shard *shard, enu
 
 /* --- shard_background.c --- */
 
-/* Moves the entries of a few more items to the larger table. Returns the slots passed. */
-uint32_t shard_move_some(struct shard *shard, uint32_t slot_max);
+/* Moves a few entries of the index to their new table. */
+void shard_move_entries(struct shard *shard);
 /* Evicts what was not read lately among the next items. Returns the work done: see eviction_sweep(). */
 uint32_t shard_evict(struct shard *shard, uint32_t work_max);
 /* A write found no memory in a shard that evicts: the next one shall fare better. */

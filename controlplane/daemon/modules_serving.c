@@ -146,7 +146,6 @@ static int start_dataplane(struct daemon *daemon, char *error)
 	cgroup_memory_folder("", group_folder);
 	options.gauge = memory_plan_gauge(daemon->options, &daemon->host);
 	options.gauge.group_folder = group_folder;
-	snapshot_daemon_plan(daemon->snapshots, &options);
 	options.step = &daemon->guard.step;
 	options.sequence_first = version_first_sequence(world_unix_ms(&daemon->process->world));
 	result = dataplane_create(&daemon->dataplane, &options, error, ERROR_SIZE);

@@ -17,7 +17,6 @@
 #include "controlplane/snapshot/snapshot_advice.h"
 #include "controlplane/snapshot/snapshot_found.h"
 #include "controlplane/snapshot/snapshot_load.h"
-#include "storage/index/index.h"
 
 /* A load or a last save that makes no progress for so long hangs. */
 #define STALL_S_MAX 120u
@@ -157,23 +156,14 @@ static void wait_for_workers(void *context)
 	pause_shortly();
 }
 
-static void note_progress(void *context, uint64_t items)
-{
-	struct snapshot_daemon *daemon = context;
-	uint64_t at = daemon->found.reader.at;
-
-	(void)items;
-	__atomic_store_n(&daemon->options.guard->progress, at, __ATOMIC_RELAXED);
-	ask_for_time(daemon, at);
-}
-
 static void tell_progress(void *context, uint64_t items)
 {
 	struct snapshot_daemon *daemon = context;
 	const struct snapshot_reader *reader = &daemon->found.reader;
 
-	note_progress(daemon, items);
-	if (now_of(daemon) - daemon->told_ms < TELL_MS)
+	__atomic_store_n(&daemon->options.guard->progress, reader->at, __ATOMIC_RELAXED);
+	ask_for_time(daemon, reader->at);
+	if (items == 0 || now_of(daemon) - daemon->told_ms < TELL_MS)
 		return;
 	daemon->told_ms = now_of(daemon);
 	log_info(daemon->options.log, "snapshot", "loading", "percent=%" PRIu64 " items=%" PRIu64,
@@ -198,36 +188,6 @@ static struct snapshot_load_options load_options(struct snapshot_daemon *daemon,
 		.tell = tell_progress,
 		.context = daemon,
 	};
-}
-
-/* No tables are planned that the limit cannot hold beside the items. Many of these may have expired, so the load may still succeed. */
-static void plan(void *context, struct dataplane *dataplane, struct dataplane_options *options)
-{
-	struct snapshot_daemon *daemon = context;
-	struct snapshot_load_options counting = load_options(daemon, dataplane);
-	uint32_t entries[WORKER_COUNT_MAX] = { 0 };
-	uint64_t kept_bytes = daemon->found.reader.head.memory, build_bytes = 0;
-
-	counting.tell = note_progress;
-	snapshot_load_count(&counting, entries, options->worker_count);
-	for (uint32_t i = 0; i < options->worker_count; i++) {
-		uint32_t capacity = shard_planned_capacity(options->capacity_initial, entries[i]);
-
-		kept_bytes += index_bytes_max(capacity);
-		build_bytes += index_build_bytes_max(capacity);
-	}
-	if (kept_bytes <= options->shared_bytes &&
-	    build_bytes <= MIN(options->shared_bytes, options->memory_limit_bytes))
-		memcpy(options->items_planned, entries, sizeof(entries));
-}
-
-void snapshot_daemon_plan(struct snapshot_daemon *daemon, struct dataplane_options *options)
-{
-	if (!snapshot_daemon_kept(daemon) || options->shared_bytes == 0 ||
-	    options->eviction != EVICTION_NONE)
-		return;
-	options->plan = plan;
-	options->plan_context = daemon;
 }
 
 static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct dataplane *dataplane)

@@ -35,11 +35,6 @@ void snapshot_daemon_destroy(struct snapshot_daemon *daemon);
 /* For cluster_config.snapshot. NULL: there is no file. */
 const struct cluster_snapshot *snapshot_daemon_kept(const struct snapshot_daemon *daemon);
 
-/* Tells the workers of a store under node.memory_max how many items and parts are to come. Their index then takes no more memory than
- * it had when the file was saved. If it grew at other moments than before, it could find no room, or take that of items.
- */
-void snapshot_daemon_plan(struct snapshot_daemon *daemon, struct dataplane_options *options);
-
 /* With a file: loads its items while the workers run, then starts the cluster. A node without a bus serves them when this returns.
  * Without one it is called before the workers start.
  */

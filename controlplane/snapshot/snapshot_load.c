@@ -419,26 +419,22 @@ static uint32_t count_entries(const struct snapshot_load_options *options,
 	return count;
 }
 
-void snapshot_load_count(const struct snapshot_load_options *options, uint32_t *entries,
-			 uint32_t worker_count)
+/* Reads the file ahead, and adds the entries that the load will make to 'entries', by worker. The load tells what is wrong with the file. */
+static void count_ahead(const struct load *load, uint64_t *entries, uint32_t worker_count)
 {
-	const struct snapshot_partition *rows[PARTITION_COUNT_MAX] = { 0 };
+	const struct snapshot_load_options *options = load->options;
 	const struct snapshot_reader start = *options->reader;
 	struct snapshot_buffer buffer = { 0 };
 	struct snapshot_section section;
 
-	for (uint32_t i = 0; i < options->info->row_count; i++)
-		rows[options->info->rows[i].partition] = &options->info->rows[i];
 	while (__atomic_load_n(options->signal, __ATOMIC_RELAXED) == 0 &&
 	       snapshot_reader_next(options->reader, &section, &buffer) == SNAPSHOT_GOOD &&
 	       section.partition < options->info->partition_count) {
-		uint32_t *sum = &entries[section.partition % worker_count];
-		uint32_t count = rows[section.partition]
-					 ? count_entries(options, rows[section.partition],
-							 buffer.bytes, section.size)
-					 : 0;
+		const struct snapshot_partition *row = load->rows[section.partition];
 
-		*sum += MIN(count, UINT32_MAX - *sum);
+		if (row)
+			entries[section.partition % worker_count] +=
+				count_entries(options, row, buffer.bytes, section.size);
 		if (options->tell)
 			options->tell(options->context, 0);
 	}
@@ -449,7 +445,7 @@ void snapshot_load_count(const struct snapshot_load_options *options, uint32_t *
 /* ---- all ---- */
 
 /* Tells each worker how many items the file has for it. Many may have expired, so under a limit no memory is spent on that number.
- * A store has its tables by snapshot_load_count() then.
+ * A store counts its entries exactly then, because it may need all its memory for them.
  */
 static void announce_items(struct load *load)
 {
@@ -458,17 +454,19 @@ static void announce_items(struct load *load)
 	const struct snapshot_info *info = options->info;
 	uint64_t entries[WORKER_COUNT_MAX] = { 0 }, total = 0;
 
-	if (options->is_limited)
-		return;
 	for (uint32_t i = 0; i < info->row_count; i++) {
-		entries[info->rows[i].partition % worker_count] += info->rows[i].items;
+		if (!options->is_limited)
+			entries[info->rows[i].partition % worker_count] += info->rows[i].items;
 		total += info->rows[i].items;
 	}
+	if (options->is_limited && !options->is_evicting)
+		count_ahead(load, entries, worker_count);
 	for (uint32_t i = 0; i < info->row_count && total > 0; i++) {
-		uint64_t count = entries[info->rows[i].partition % worker_count];
+		const uint64_t size = options->reader->head.memory / total;
+		const uint64_t count = entries[info->rows[i].partition % worker_count];
 
 		load->commands[i].expected =
-			(struct room_need){ options->reader->head.memory / total * count, count };
+			(struct room_need){ options->is_limited ? 0 : size * count, count };
 	}
 }
 

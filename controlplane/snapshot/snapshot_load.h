@@ -35,12 +35,6 @@ struct snapshot_loaded {
 	uint64_t took_ms;
 };
 
-/* Reads the file ahead, and adds the entries that a load will make in the index to 'entries', by worker. Needs no data plane. What is
- * wrong with the file is left for the load to tell.
- */
-void snapshot_load_count(const struct snapshot_load_options *options, uint32_t *entries,
-			 uint32_t worker_count);
-
 /* Leaves each partition of the snapshot as an import that is complete but not final, see partition_begin_import(). They are empty before, and the workers run.
  * SNAPSHOT_GOOD; else reader->problem says what is wrong, and no partition may be served: DAMAGED, TOO_NEW, UNREADABLE, or NONE when
  * storage.memory is too small. After a signal it is GOOD and '*loaded' is of no use.

@@ -33,6 +33,15 @@ int32_t index_buckets_search(const struct index_buckets *buckets, uint64_t diges
 
 /* ---- where they are ---- */
 
+/* A guess fetches the entry at position -1 if a key has the tag of an empty place. */
+struct index_buckets index_buckets_unknown(void)
+{
+	static const struct index_bucket empty;
+	static const uint64_t entries[2];
+
+	return (struct index_buckets){ .first = &empty, .entries = &entries[1] };
+}
+
 /* Signatures that differ above what chooses the primary bucket. */
 static uint64_t probe_digest(uint32_t mask, uint32_t i)
 {
@@ -78,7 +87,7 @@ static void try_pointers(struct index_buckets *buckets, const struct rte_hash *h
 		    index_memory_has(memory, words[i], size) && agree(buckets, positions))
 			return;
 	}
-	buckets->first = NULL;
+	*buckets = index_buckets_unknown();
 }
 
 void index_buckets_find(struct index_buckets *buckets, struct rte_hash *hash,
@@ -90,7 +99,7 @@ void index_buckets_find(struct index_buckets *buckets, struct rte_hash *hash,
 
 	*buckets = (struct index_buckets){ .entries = entries, .mask = bucket_count - 1 };
 	for (; added < PROBES; added++) {
-		const struct index_key key = index_key_of(probe_digest(buckets->mask, added));
+		const struct index_key key = index_key_of(probe_digest(bucket_count - 1, added));
 		hash_sig_t signature = key_digest_signature(key.digest);
 
 		rte_hash_add_key_with_hash_data(hash, &key.digest, signature, (void *)key.entry);
@@ -100,8 +109,10 @@ void index_buckets_find(struct index_buckets *buckets, struct rte_hash *hash,
 	}
 	if (added == PROBES)
 		try_pointers(buckets, hash, memory, positions);
+	else
+		*buckets = index_buckets_unknown();
 	while (added-- > 0) {
-		const struct index_key key = index_key_of(probe_digest(buckets->mask, added));
+		const struct index_key key = index_key_of(probe_digest(bucket_count - 1, added));
 
 		rte_hash_del_key_with_hash(hash, &key.digest, key_digest_signature(key.digest));
 		rte_hash_free_key_with_position(hash, positions[added]);

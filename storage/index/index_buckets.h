@@ -23,6 +23,8 @@ struct index_bucket {
 	uint8_t reserved[INDEX_BUCKET_KEYS + 8];
 } __attribute__((aligned(RTE_CACHE_LINE_SIZE)));
 
+#define INDEX_BUCKET_BYTES_PER_PLACE (sizeof(struct index_bucket) / INDEX_BUCKET_KEYS)
+
 /* rte_hash's own lookup has to expect that a writer moves keys from bucket to bucket meanwhile. The writer himself need not, and can
  * look first where most keys are: one bucket and one entry, where rte_hash fetches two buckets.
  *
@@ -36,13 +38,21 @@ struct index_bucket {
  * finds is as good as what rte_hash finds, and when it finds nothing it has to ask rte_hash.
  */
 struct index_buckets {
-	const struct index_bucket *first; /* NULL: they are not where they are looked for */
+	const struct index_bucket *first;
 	const uint64_t *entries;
 	uint32_t mask;
 };
 
-/* Looks for the buckets of 'hash', which has no key yet. 'entries' are its entries by position, all in 'memory'. Leaves
- * buckets->first NULL when they are not as declared above.
+/* Returns one empty bucket, which stands for those that are not where they are looked for. Every guess fails in it. */
+struct index_buckets index_buckets_unknown(void);
+
+static inline bool index_buckets_are_known(const struct index_buckets *buckets)
+{
+	return buckets->mask != 0;
+}
+
+/* Looks for the buckets of 'hash', which has no key yet. 'entries' are its entries by position, all in 'memory'. They
+ * stay unknown when they are not as declared above.
  */
 void index_buckets_find(struct index_buckets *buckets, struct rte_hash *hash,
 			const uint64_t *entries, const struct index_memory *memory,

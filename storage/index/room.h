@@ -37,6 +37,9 @@ struct room {
 	bool evicts;          /* it makes room for whatever comes */
 };
 
+/* An entry of the index and its slot take about so many bytes, besides their table's buckets. */
+#define ROOM_ENTRY_BYTES 16u
+
 /* What items take. */
 struct room_need {
 	uint64_t bytes; /* with headers and rounding */

@@ -10,6 +10,7 @@
 
 #include "storage/eviction_pace.h"
 #include "storage/base/mapping.h"
+#include "storage/memory/index_spare.h"
 #include "storage/memory/resident_range.h"
 #include "storage/memory/slab_set.h"
 
@@ -48,6 +49,7 @@ struct item_memory {
 	uint32_t slabs_overdrawn; /* lent, of the overdraft */
 
 	_Alignas(64) struct eviction_node_pace pace;
+	_Alignas(64) struct index_spare index_spare;
 
 	/* Housekeeping. */
 	_Alignas(64) struct resident_range resident_blocks;
@@ -526,6 +528,11 @@ uint32_t item_memory_slab_count(const struct item_memory *memory)
 struct eviction_node_pace *item_memory_pace(struct item_memory *memory)
 {
 	return &memory->pace;
+}
+
+struct index_spare *item_memory_index_spare(struct item_memory *memory)
+{
+	return &memory->index_spare;
 }
 
 struct item_slab *item_memory_slabs(const struct item_memory *memory)

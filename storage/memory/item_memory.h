@@ -115,8 +115,9 @@ size_t item_memory_debt_bytes(const struct item_memory *memory);
 /* What can be borrowed before slabs are set aside; SIZE_MAX = any amount. Any thread. */
 size_t item_memory_spare_bytes(const struct item_memory *memory);
 
-/* The shards that compete for this memory share it. */
+/* The shards that compete for this memory share these two. */
 struct eviction_node_pace *item_memory_pace(struct item_memory *memory);
+struct index_spare *item_memory_index_spare(struct item_memory *memory);
 
 /* --- For item_pool --- */
 

@@ -39,7 +39,7 @@ bench() {
 	grep -q '"valid": true' "$WORK/result" || fail "godwit-bench: the result is not valid"
 }
 
-# From the smallest index there is, ten times doubled while keys are loaded, read and added.
+# From the smallest index there is, each table is doubled five times while keys are loaded, read and added.
 test_an_index_grows_under_load() {
 	local items grown
 	net_create a
@@ -60,7 +60,7 @@ test_an_index_grows_under_load() {
 	items=$(ctl a -o json status | python3 -c 'import json, sys; print(json.load(sys.stdin)["items"]["count"])')
 	grown=$(ctl a -o json status | python3 -c 'import json, sys; print(json.load(sys.stdin)["workers"][0]["index_grown"])')
 	[ "$items" -ge 300000 ] || fail "$items items"
-	[ "$grown" -ge 8 ] || fail "the index grew $grown times only"
+	[ "$grown" -ge 64 ] || fail "the index grew $grown times only"
 	node_stop a
 }
 

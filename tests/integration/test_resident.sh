@@ -101,14 +101,14 @@ test_members_keep_their_limit_while_partitions_move() {
 	NODE=a/2 resident peak_is_within 40 256
 }
 
-# The items take 51 MiB, and the target's table has borrowed 24 of its 70.
+# The items take 66 MiB, and the target's index has borrowed 11 of its 70.
 test_a_target_counts_what_its_index_has_borrowed() {
 	local members=(--set data.workers=1 --set storage.huge_pages=off --set storage.partitions=1 --set cluster.auto_rebalance=off
 		--set cluster.handover_ms=0)
 	net_create a
-	socket_node 1 "${members[@]}" --set cluster.bootstrap=on
+	socket_node 1 "${members[@]}" --set cluster.bootstrap=on --set storage.memory=128M
 	wait_until $READY_S_MAX logged a/1 'cluster: member '
-	load 13k 4000 --server 127.0.0.1
+	load 17k 4000 --server 127.0.0.1
 	NODE_DEFAULTS=(--set data.idle=adaptive)
 	socket_node 2 "${members[@]}" --set cluster.join=127.0.0.1:7800 --set node.memory_max=158M --set storage.capacity=1000000
 	expect_match "storage.memory" "$(cat "$(node_log a/2)")" 'memory_mib=(6[0-9]|7[0-4]) '
@@ -124,7 +124,7 @@ worker_has() {
 	test "$(ctl a --admin "127.0.0.$1" -o json status | grep -oP "\"$2\": *\K[0-9]+" | head -n 1)" "$3" "$4"
 }
 
-# Doubling would take eight steps. The first invitation may cost one of its own.
+# Doubling would take four steps for each of 16 tables. The first invitation may cost one of its own.
 test_a_node_that_joins_builds_its_index_ahead() {
 	local members=(--set data.workers=1 --set storage.capacity=1 --set cluster.handover_ms=0)
 	net_create a
@@ -133,11 +133,11 @@ test_a_node_that_joins_builds_its_index_ahead() {
 	load 300k 32 --server 127.0.0.1
 	socket_node 2 "${members[@]}" --set cluster.join=127.0.0.1:7800
 	wait_until 60 worker_has 2 items -gt 140000
-	worker_has 2 index_capacity -eq 262143 || fail "the index has another size than its items need"
-	worker_has 2 index_grown -le 2 || fail "the index has grown step by step"
+	worker_has 2 index_capacity -eq 262128 || fail "the index has another size than its items need"
+	worker_has 2 index_grown -le 32 || fail "the index has grown step by step"
 }
 
-test_a_snapshot_is_loaded_into_one_table() {
+test_a_snapshot_is_loaded_into_its_last_tables() {
 	local node=("${SOCKET[@]}" --set data.workers=1 --set storage.capacity=1 --set storage.snapshot="$WORK/snapshot")
 	net_create a
 	node_start a "${node[@]}"
@@ -145,8 +145,8 @@ test_a_snapshot_is_loaded_into_one_table() {
 	node_stop a
 	node_start a "${node[@]}"
 	wait_until 30 worker_has 1 items -eq 150000
-	worker_has 1 index_capacity -eq 262143 || fail "the index has another size than its items need"
-	worker_has 1 index_grown -le 1 || fail "the index has grown step by step"
+	worker_has 1 index_capacity -eq 262128 || fail "the index has another size than its items need"
+	worker_has 1 index_grown -le 16 || fail "the index has grown step by step"
 	node_stop a
 }
 

@@ -159,7 +159,6 @@ static void check_copied(struct sim *sim, uint32_t from, const uint8_t *datagram
 	    !wire_copied_read(datagram + WIRE_HEADER_SIZE, size - WIRE_HEADER_SIZE, &copied))
 		return;
 	sim->result->counts.full_memory += (copied.flags & WIRE_COPIED_FULL) != 0;
-	sim->result->counts.full_index += (copied.flags & WIRE_COPIED_NO_NEW_KEYS) != 0;
 	for (uint32_t i = 0; i < copied.refusal_count; i++) {
 		const struct wire_refusal *refusal = &copied.refusals[i];
 

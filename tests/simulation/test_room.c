@@ -67,16 +67,31 @@ static void a_backup_without_memory_keeps_its_copy(void)
 	CU_ASSERT(play(take_all_memory, 3).full_memory > 0);
 }
 
-/* The new items fit into the slabs that are in use. A larger index would need more than the reserve that is left. */
+static uint64_t count_grown(const struct sim *sim, uint32_t index)
+{
+	const struct unit_node *node = &sim->servers[index].node->dataplane.node;
+	uint64_t grown = 0;
+
+	for (uint32_t i = 0; i < node->shared->worker_count; i++) {
+		struct shard_stats stats;
+
+		shard_stats(node->cores[i]->shard, &stats);
+		grown += stats.index_grown;
+	}
+	return grown;
+}
+
+/* The new items fit into the slabs that are in use. A larger table needs more than the reserve that is left. */
 static void leave_no_memory_for_an_index(void *context, struct sim *sim)
 {
 	(void)context;
 	fill_the_backups(sim, 1, 10 * MS);
+	CU_ASSERT(count_grown(sim, 1) > 0 && count_grown(sim, 2) > 0);
 }
 
 static void a_backup_with_a_full_index_keeps_its_copy(void)
 {
-	CU_ASSERT(play(leave_no_memory_for_an_index, 3).full_index > 0);
+	play(leave_no_memory_for_an_index, 3);
 }
 
 /* The first restart of node 2 measures its copies. At the second it has memory for those and one reserve, as if writes had filled it. */

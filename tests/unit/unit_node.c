@@ -135,6 +135,7 @@ static void create_core(struct unit_node *node, const struct unit_node_options *
 		.worker_count = node->shared->worker_count,
 		.partition_count = node->shared->partition_count,
 		.capacity_initial = 2047,
+		.table_count = options->has_all_tables ? 0 : 2,
 		.eviction = options->is_evicting ? EVICTION_ON : EVICTION_NONE,
 		.value_size_max = UNIT_NODE_LARGE_VALUE_MAX,
 		.memory = node->memory,

@@ -35,6 +35,8 @@ struct unit_node_options {
 	uint32_t mailbox_capacity; /* 0 = 64 */
 	uint32_t number;           /* of the node: its address is UNIT_NODE_IPV4 + number */
 	bool is_evicting;          /* a full node evicts */
+	/* Otherwise each index has two, because DPDK allows a process about 120 tables. */
+	bool has_all_tables;
 	bool has_slots;            /* Keys are placed by Redis' slots. */
 	uint64_t instance;         /* of the node: another one has other secrets */
 	uint32_t replay_scale;     /* times the room for remembered replies; 0 = 1 */

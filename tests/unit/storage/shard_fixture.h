@@ -5,6 +5,8 @@
 #ifndef TESTS_UNIT_STORAGE_SHARD_FIXTURE_H
 #define TESTS_UNIT_STORAGE_SHARD_FIXTURE_H
 
+#include <rte_ring.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <urcu-qsbr.h>
@@ -30,6 +32,7 @@ struct fixture_options {
 	size_t memory_bytes;
 	size_t shared_bytes; /* with the index; 0 = any */
 	uint32_t capacity;
+	uint32_t table_count; /* 0 = that of a node with one worker */
 	uint32_t partition_count;
 	enum eviction eviction;
 	uint32_t value_size_max; /* of large values; 0 = there are none */
@@ -59,6 +62,7 @@ static inline void fixture_open(struct fixture *fixture, const struct fixture_op
 		.worker_count = 1,
 		.partition_count = options->partition_count,
 		.capacity_initial = options->capacity,
+		.table_count = options->table_count,
 		.eviction = options->eviction,
 		.value_size_max = options->value_size_max,
 		.period = &fixture->period,
@@ -80,6 +84,19 @@ static inline void fixture_close(struct fixture *fixture)
 {
 	shard_destroy(fixture->shard);
 	item_memory_destroy(fixture->memory);
+}
+
+/* The next tables of the index 'name' cannot be built, as if the host had no memory, because rings have the names that rte_hash wants. */
+#define FIXTURE_BLOCKED_TABLES 128u
+static inline void fixture_block_tables(const char *name, uint32_t first, bool is_blocked)
+{
+	for (uint32_t i = first; i < first + FIXTURE_BLOCKED_TABLES; i++) {
+		char ring_name[RTE_RING_NAMESIZE];
+
+		snprintf(ring_name, sizeof(ring_name), "HT_%s_%u", name, i);
+		rte_ring_free(rte_ring_lookup(ring_name));
+		CU_ASSERT(!is_blocked || rte_ring_create(ring_name, 8, SOCKET_ID_ANY, 0));
+	}
 }
 
 /* The partition 0; of a fixture with one partition, that of all keys. */

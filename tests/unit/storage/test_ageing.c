@@ -6,7 +6,6 @@
 #include <math.h>
 #include <urcu-qsbr.h>
 
-#include "storage/growth_turns.h"
 #include "storage/shard_state.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_node.h"
@@ -15,11 +14,9 @@
 #define NO_TAG PARTITIONS
 #define SEASONS 6u
 #define LIMIT_MIB 16u
-/* With this limit and value size, building the best table takes over two thirds of the slabs.
- * A table takes more memory on a machine with longer cache lines.
- */
-#define TIGHT_LIMIT_MIB (RTE_CACHE_LINE_SIZE > 64 ? 8u : 6u)
-#define TIGHT_VALUE_SIZE (RTE_CACHE_LINE_SIZE > 64 ? 32u : 8u)
+/* With this limit and value size, the index takes as much memory as the items. */
+#define TIGHT_LIMIT_MIB 6u
+#define TIGHT_VALUE_SIZE 8u
 /* A turn stands for a millisecond. */
 #define WRITES_PER_TURN 64u
 #define LASTING_ONE_IN 499u
@@ -53,6 +50,7 @@ static void start_node(uint32_t workers, bool is_cache)
 	unit_node_create(&node, &(struct unit_node_options){ .worker_count = workers,
 							     .memory_limit_bytes = limit_bytes(),
 							     .shared_bytes = limit_bytes(),
+							     .has_all_tables = true,
 							     .is_evicting = is_cache });
 	write_count = 0;
 	now_ms = node.cores[0]->now_ms;
@@ -61,19 +59,16 @@ static void start_node(uint32_t workers, bool is_cache)
 static void run_ms(uint32_t ms)
 {
 	for (; ms > 0; ms--, now_ms++) {
-		struct growth_turns turns = { 0 };
-
 		for (uint32_t i = 0; i < node.shared->worker_count; i++) {
 			shard_background(node.cores[i]->shard, now_ms, 256);
 			for (int n = 0; n < 64 && shard_is_behind(node.cores[i]->shard); n++)
 				shard_catch_up(node.cores[i]->shard);
-			growth_turns_count(&turns, node.cores[i]->shard);
 		}
 		rcu_quiescent_state();
 		node.period->completed = ++node.period->started;
 		item_memory_housekeeping(node.memory);
 		for (uint32_t i = 0; i < node.shared->worker_count; i++)
-			growth_turns_housekeeping(&turns, node.cores[i]->shard);
+			shard_housekeeping(node.cores[i]->shard);
 	}
 }
 
@@ -323,7 +318,7 @@ static void a_cache_forgets_its_large_items(void)
 	compare_hits(1, 3, NO_TAG, 32);
 }
 
-static void a_cache_makes_room_for_the_table_of_its_smallest_items(void)
+static void a_cache_makes_room_for_the_tables_of_its_smallest_items(void)
 {
 	limit_mib = TIGHT_LIMIT_MIB;
 	compare_hits(1, 3, NO_TAG, TIGHT_VALUE_SIZE);
@@ -331,7 +326,7 @@ static void a_cache_makes_room_for_the_table_of_its_smallest_items(void)
 }
 
 /* Replicas rest like this partition. */
-static void a_cache_that_cannot_evict_all_builds_that_table_later(void)
+static void a_cache_that_cannot_evict_all_builds_these_tables_too(void)
 {
 	const struct keys large = { .tag = NO_TAG, .value_size = 1000 };
 	const struct keys small = { .job = 1, .tag = NO_TAG, .value_size = TIGHT_VALUE_SIZE };
@@ -340,12 +335,10 @@ static void a_cache_that_cannot_evict_all_builds_that_table_later(void)
 	limit_mib = TIGHT_LIMIT_MIB;
 	start_node(1, true);
 	use_cache(&large, &random, 3);
+	capacity = index_capacity(node.cores[0]->shard->index);
 	partition_rest(shard_partition(node.cores[0]->shard, 0), true);
 	use_cache(&small, &random, 6);
-	capacity = index_capacity(node.cores[0]->shard->index);
-	partition_rest(shard_partition(node.cores[0]->shard, 0), false);
-	use_cache(&small, &random, 6);
-	CU_ASSERT(index_capacity(node.cores[0]->shard->index) > capacity);
+	CU_ASSERT(index_capacity(node.cores[0]->shard->index) > 4 * capacity);
 	unit_node_destroy(&node);
 	limit_mib = LIMIT_MIB;
 }
@@ -364,8 +357,8 @@ int main(void)
 		UNIT_TEST(a_store_is_not_full_of_sparse_slabs),
 		UNIT_TEST(a_cache_forgets_its_small_items),
 		UNIT_TEST(a_cache_forgets_its_large_items),
-		UNIT_TEST(a_cache_makes_room_for_the_table_of_its_smallest_items),
-		UNIT_TEST(a_cache_that_cannot_evict_all_builds_that_table_later),
+		UNIT_TEST(a_cache_makes_room_for_the_tables_of_its_smallest_items),
+		UNIT_TEST(a_cache_that_cannot_evict_all_builds_these_tables_too),
 		UNIT_TEST(a_worker_with_all_writes_gets_the_memory),
 		{ NULL, NULL },
 	};

@@ -848,6 +848,7 @@ static void what_is_found_is_the_last_write(void)
 {
 	struct fixture_options options = { .memory_bytes = 1 << 20,
 					   .capacity = 1,
+					   .table_count = 4,
 					   .partition_count = PARTITIONS,
 					   .eviction = EVICTION_ON };
 	static uint64_t writes[SOAK_KEYS];

@@ -31,7 +31,7 @@ static struct fixture *open_fixture(void)
 
 	CU_ASSERT_EQUAL_FATAL(slot_space_init(&fixture->space, SLOT_MAX, SLOT_MAX, 2), 0);
 	fixture->table.entries = fixture->entries;
-	fixture->tables.by_generation[0] = &fixture->table;
+	fixture->tables.by_name[0] = &fixture->table;
 	fixture->first = partition_create(7, 0, &fixture->space, &fixture->tables);
 	fixture->second = partition_create(9, 1, &fixture->space, &fixture->tables);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(fixture->first);
@@ -53,7 +53,7 @@ static uint32_t publish(struct fixture *fixture, struct item *item)
 	if (item->slot == SLOT_NONE)
 		return SLOT_NONE;
 	fixture->entries[item->slot] = index_entry_make(0, item);
-	partition_slot_link(fixture->first, item, index_locator(0, (int32_t)item->slot));
+	partition_slot_link(fixture->first, item, index_locator(&fixture->tables, 0, (int32_t)item->slot));
 	partition_note_put(fixture->first, item, NULL);
 	return item->slot;
 }

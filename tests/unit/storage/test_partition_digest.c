@@ -71,6 +71,7 @@ static void it_follows_random_histories(void)
 {
 	struct fixture_options options = { .memory_bytes = 1 << 20,
 					   .capacity = 127,
+					   .table_count = 4,
 					   .partition_count = 1,
 					   .eviction = EVICTION_ON };
 	struct shard_stats stats;

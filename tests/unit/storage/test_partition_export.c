@@ -478,7 +478,7 @@ static void write_slot(struct race *race, uint32_t write, uint32_t slot)
 	item->slot = slot;
 	__atomic_store_n(&race->entries[slot], index_entry_make(0, item), __ATOMIC_RELEASE);
 	if (!race->items[slot])
-		partition_slot_link(race->partition, item, index_locator(0, (int32_t)slot));
+		partition_slot_link(race->partition, item, index_locator(&race->tables, 0, (int32_t)slot));
 	partition_note_put(race->partition, item, race->items[slot]);
 	race->items[slot] = item;
 }
@@ -509,7 +509,7 @@ static struct race *open_race(void)
 	memset(race, 0, sizeof(*race));
 	CU_ASSERT_EQUAL_FATAL(slot_space_init(&race->space, RACE_SLOTS, RACE_SLOTS, 1), 0);
 	race->table.entries = race->entries;
-	race->tables.by_generation[0] = &race->table;
+	race->tables.by_name[0] = &race->table;
 	race->partition = partition_create(0, 0, &race->space, &race->tables);
 	race->export = unit_shipped_create();
 	for (uint32_t slot = 0; slot < RACE_SLOTS; slot++) {

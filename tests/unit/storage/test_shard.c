@@ -333,17 +333,17 @@ static void a_full_index_refuses_and_loses_nothing(void)
 	struct fixture_options options = { .memory_bytes = 8 << 20,
 					   .capacity = 1,
 					   .partition_count = 3 };
-	static bool stored[6000];
+	static bool stored[30000];
 	struct fixture fixture;
 	uint64_t count = 0, wrong = 0;
 
 	fixture_open(&fixture, &options);
-	for (uint64_t i = 0; i < 6000; i++) {
+	for (uint64_t i = 0; i < 30000; i++) {
 		stored[i] = fixture_put(&fixture, i, 1) == STATUS_OK;
 		count += stored[i];
 	}
-	CU_ASSERT(count > 970 && count < 1024);
-	for (uint64_t i = 0; i < 6000; i++) {
+	CU_ASSERT(count > 16 * 970 && count < 16 * 1024);
+	for (uint64_t i = 0; i < 30000; i++) {
 		const struct item *item = fixture_get(&fixture, i);
 
 		wrong += stored[i] ? !item || !fixture_value_is(item, i, 1) : item != NULL;
@@ -353,7 +353,8 @@ static void a_full_index_refuses_and_loses_nothing(void)
 	CU_ASSERT_EQUAL(wrong, 0);
 	CU_ASSERT_EQUAL(fixture_items(&fixture), count);
 	CU_ASSERT(slots_used(&fixture) <= count + 3); /* refused writes gave their slots back */
-	fixture_turn(&fixture);
+	for (uint32_t turn = 0; turn < 1000; turn++)
+		fixture_turn(&fixture);
 	CU_ASSERT_EQUAL(fixture_put(&fixture, 100000, 1), STATUS_OK);
 	fixture_close(&fixture);
 }

@@ -120,14 +120,21 @@ static void the_lead_follows_the_pace(void)
 	mapping_fini(&mapping);
 }
 
-/* Of 39 slabs the table borrows 6, its items take 8, and the next table would need 14. */
+/* Of 39 slabs the table borrows 5, its items take 8, and the next table would need 15. */
 static void open_cramped(struct fixture *fixture, enum eviction eviction)
 {
 	fixture_open(fixture, &(struct fixture_options){ .memory_bytes = 39 * ITEM_SLAB_SIZE,
 							 .shared_bytes = 39 * ITEM_SLAB_SIZE,
 							 .capacity = 16383,
+							 .table_count = 1,
 							 .partition_count = 4,
 							 .eviction = eviction });
+}
+
+static void pass_turn(struct fixture *fixture)
+{
+	fixture->now_ms += 2;
+	fixture_turn(fixture);
 }
 
 /* With an empty value: 32 bytes. */
@@ -164,18 +171,18 @@ static void a_store_whose_table_cannot_grow_refuses_until_it_can(void)
 	uint64_t count = 0;
 
 	open_cramped(&fixture, EVICTION_NONE);
+	/* After an announcement, a store holds nothing in advance for its next table. */
+	shard_expect(fixture.shard, room_need_of(1, 1));
 	CU_ASSERT_FATAL(item_memory_borrow(fixture.memory, OTHERS_BYTES));
 	for (; put_small(&fixture, count) == STATUS_OK; count++)
-		fixture_turn(&fixture);
+		pass_turn(&fixture);
 	CU_ASSERT_EQUAL(put_small(&fixture, count), STATUS_NO_SPACE);
-	CU_ASSERT_EQUAL(count, 16383 / 16 * 15);
+	CU_ASSERT_EQUAL(count, 16384 / 32 * 31);
 	item_memory_repay(fixture.memory, OTHERS_BYTES);
-	for (uint32_t turn = 0; turn < 1000; turn++)
-		fixture_turn(&fixture);
+	for (uint32_t turn = 0; turn < 2000; turn++)
+		pass_turn(&fixture);
 	CU_ASSERT_EQUAL(capacity_of(&fixture), 32767);
 	CU_ASSERT_EQUAL(put_small(&fixture, count), STATUS_OK);
-	CU_ASSERT_EQUAL(item_memory_slab_count(fixture.memory),
-			39 - (RTE_CACHE_LINE_SIZE == 64 ? 12 : 16));
 	fixture_close(&fixture);
 }
 
@@ -186,10 +193,10 @@ static void a_cache_whose_table_cannot_grow_evicts(void)
 	enum status status;
 
 	open_cramped(&fixture, EVICTION_ON);
-	CU_ASSERT_FATAL(item_memory_borrow(fixture.memory, OTHERS_BYTES));
+	fixture_block_tables("unit", 1, true);
 	for (; count < 50000; count++) {
 		refused += put_small(&fixture, count) != STATUS_OK;
-		fixture_turn(&fixture);
+		pass_turn(&fixture);
 	}
 	CU_ASSERT_EQUAL(refused, 0);
 	CU_ASSERT_EQUAL(capacity_of(&fixture), 16383);
@@ -199,6 +206,7 @@ static void a_cache_whose_table_cannot_grow_evicts(void)
 	while (status == STATUS_OK);
 	CU_ASSERT_EQUAL(status, STATUS_RETRY);
 	fixture_close(&fixture);
+	fixture_block_tables("unit", 1, false);
 }
 
 /* Eviction keeps up, but no grace period ends, so the evicted entries do not become free. */
@@ -209,21 +217,22 @@ static void a_cache_waits_for_the_entries_that_it_has_evicted(void)
 	enum status status;
 
 	open_cramped(&fixture, EVICTION_ON);
-	CU_ASSERT_FATAL(item_memory_borrow(fixture.memory, OTHERS_BYTES));
+	fixture_block_tables("unit", 1, true);
 	for (; count < 20000; count++) {
 		CU_ASSERT_EQUAL_FATAL(put_small(&fixture, count), STATUS_OK);
-		fixture_turn(&fixture);
+		pass_turn(&fixture);
 	}
 	do {
 		shard_background(fixture.shard, fixture.now_ms, FIXTURE_WORK_MAX);
 		status = put_small(&fixture, ++count);
 	} while (status == STATUS_OK);
 	CU_ASSERT_EQUAL(status, STATUS_RETRY);
-	fixture_turn(&fixture);
-	fixture_turn(&fixture);
-	fixture_turn(&fixture);
+	pass_turn(&fixture);
+	pass_turn(&fixture);
+	pass_turn(&fixture);
 	CU_ASSERT_EQUAL(put_small(&fixture, count), STATUS_OK);
 	fixture_close(&fixture);
+	fixture_block_tables("unit", 1, false);
 }
 
 /* Fills the partition with 'count' keys. Returns how many were stored. */

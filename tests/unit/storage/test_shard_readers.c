@@ -14,7 +14,7 @@
 #define PERMANENT 2000u
 #define KEYS 60000u
 #define OWNER_STEPS 400000u
-#define GROWTHS 4u
+#define GROWTHS 24u
 #define FLOOD_KEYS 120000u
 
 struct world {
@@ -222,7 +222,8 @@ static uint64_t growths_of(const struct fixture *fixture)
 /* On a busy host the thread that builds tables may get its CPU late. */
 static bool is_done(const struct fixture *fixture, uint64_t step)
 {
-	return step > OWNER_STEPS && (growths_of(fixture) > GROWTHS || step > 100 * OWNER_STEPS);
+	return step > OWNER_STEPS &&
+	       (growths_of(fixture) > GROWTHS + 8 || step > 100 * OWNER_STEPS);
 }
 
 /* Overwrites everything, inserts and removes what is not permanent. */
@@ -242,8 +243,8 @@ static void write_for_a_while(struct world *world)
 		else
 			put(fixture, number, step);
 		if (step % 4096 == 0 &&
-		    growths_of(fixture) == GROWTHS) /* one more, which skips sizes */
-			shard_expect(fixture->shard, room_need_of(KEYS, KEYS));
+		    growths_of(fixture) >= GROWTHS) /* some more, which skip sizes */
+			shard_expect(fixture->shard, room_need_of(4 * KEYS, KEYS));
 		if (step % 16 == 0)
 			end_turn(world);
 	}

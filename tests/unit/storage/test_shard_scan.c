@@ -156,7 +156,7 @@ static void scans_during_growth_are_complete(void)
 		moving += stats_of(world).index_moved > moved;
 	}
 	CU_ASSERT(moving >= 1);
-	CU_ASSERT_EQUAL(stats_of(world).index_grown, 1);
+	CU_ASSERT(stats_of(world).index_grown >= 8);
 	close_world(world);
 }
 

@@ -3,6 +3,7 @@
 #include "dataplane/replication/replication_apply.h"
 
 #include "dataplane/replication/replication_send.h"
+#include "storage/index/index_table.h"
 #include "storage/shard_state.h"
 #include "tests/unit/dataplane/replication/copy_pair.h"
 
@@ -282,36 +283,32 @@ static void a_backup_keeps_its_copy_beyond_its_memory(void)
 	pair_end(pair);
 }
 
-/* The index has 131,071 entries, and the next one does not fit beside the items. */
-static struct pair *pair_with_full_index(uint64_t *count)
-{
-	struct pair *pair = pair_begin_limited((size_t)32 << 20, (size_t)32 << 20, (size_t)18 << 20,
-					       EVICTION_NONE);
-
-	*count = fill_backup(pair);
-	CU_ASSERT_EQUAL_FATAL(shard_find_limit(pair->other.shard, ROOM_FOR_WRITES), ROOM_INDEX);
-	return pair;
-}
-
 static void a_backup_says_in_time_that_its_index_is_full(void)
 {
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
 	uint64_t count;
-	struct pair *pair = pair_with_full_index(&count);
 
+	fixture_block_tables("other", 4 * INDEX_TABLES_MAX, true);
+	count = fill_backup(pair);
+	CU_ASSERT_EQUAL(shard_find_limit(pair->other.shard, ROOM_FOR_WRITES), ROOM_INDEX);
 	CU_ASSERT(pair->copied.flags & WIRE_COPIED_NO_NEW_KEYS);
 	write_one_by_one(pair, count + 1, 2000);
 	CU_ASSERT(item_memory_slabs_left(pair->other.memory) > 0);
 	expect_all_copies(pair);
 	pair_end(pair);
+	fixture_block_tables("other", 4 * INDEX_TABLES_MAX, false);
 }
 
+/* The items owe the index its memory, so a table grows only because a write has been refused. */
 static void a_backup_keeps_its_copy_beyond_its_index(void)
 {
-	uint64_t count;
-	struct pair *pair = pair_with_full_index(&count);
+	struct pair *pair = pair_begin_limited((size_t)32 << 20, (size_t)32 << 20, (size_t)12 << 20,
+					       EVICTION_NONE);
+	const uint64_t count = fill_backup(pair),
+		       capacity = index_capacity(pair->other.shard->index);
 
-	write_one_by_one(pair, count + 1, 20000);
-	CU_ASSERT(count + 20000 > 131071);
+	write_one_by_one(pair, count + 1, (uint32_t)(capacity - count));
+	CU_ASSERT(item_memory_is_in_debt(pair->other.memory));
 	expect_all_copies(pair);
 	expect_debts_paid(pair);
 	pair_end(pair);
@@ -477,7 +474,7 @@ static void batches_wait_also_after_a_pause_of_the_owner(void)
 	pair_end(pair);
 }
 
-/* Partition 0 has a copy, at a cache that has memory for one more item only after a grace period. Key 0 is of that partition. */
+/* Partition 0 has a copy, at a cache that has room for one more item only after its tables have grown. Key 0 is of that partition. */
 static struct pair *pair_without_memory(void)
 {
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)4 << 20, EVICTION_ON);
@@ -485,10 +482,9 @@ static struct pair *pair_without_memory(void)
 
 	open_copy(pair, 0);
 	settle(pair);
-	for (uint64_t number = 1; status == STATUS_OK; number++) {
+	for (uint64_t number = 1; number < 30000; number++) {
 		if (fixture_partition_of(&number, sizeof(number), PARTITIONS) != 0)
 			status = fixture_put(&pair->other, number, 0);
-		shard_housekeeping(pair->other.shard);
 	}
 	CU_ASSERT_EQUAL_FATAL(status, STATUS_RETRY);
 	return pair;

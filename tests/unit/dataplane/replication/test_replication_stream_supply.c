@@ -5,6 +5,9 @@
 #include "dataplane/replication/replication_core.h"
 #include "storage/memory/item_memory.h"
 #include "storage/partition_export.h"
+#include "storage/index/index_state.h"
+#include "storage/memory/index_spare.h"
+#include "storage/shard_state.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_cluster.h"
 
@@ -133,6 +136,14 @@ static void write_items(struct unit_client *client, uint32_t count)
 	}
 }
 
+/* The index gives memory back when items are evicted. */
+static uint32_t index_slabs(void)
+{
+	return (uint32_t)((node->cores[0]->shard->index->held_bytes +
+			   item_memory_index_spare(node->memory)->bytes) /
+			  ITEM_SLAB_SIZE);
+}
+
 /* The cache gets no further writes meanwhile. */
 static void a_full_cache_evicts_for_its_streams(void)
 {
@@ -143,14 +154,16 @@ static void a_full_cache_evicts_for_its_streams(void)
 	unit_cluster_hello(&cluster, &client);
 	write_items(&client, MEMORY_BYTES / 800);
 	CU_ASSERT_FATAL(item_memory_slabs_free(node->memory) < SLAB_COUNT / 16);
-	slabs = item_memory_slab_count(node->memory);
+	slabs = item_memory_slab_count(node->memory) + index_slabs() -
+		(uint32_t)(item_memory_debt_bytes(node->memory) / ITEM_SLAB_SIZE);
 	for (uint32_t ms = 0;
 	     ms < 2000 && (stream < STREAM_COUNT || item_memory_is_in_debt(node->memory)); ms++) {
 		stream = open_streams(stream);
 		pass(1);
 	}
 	CU_ASSERT_EQUAL(stream, STREAM_COUNT);
-	CU_ASSERT(have_items_paid_for(slabs, STREAM_COUNT - STREAM_SUPPLY_RESERVED));
+	CU_ASSERT(
+		have_items_paid_for(slabs - index_slabs(), STREAM_COUNT - STREAM_SUPPLY_RESERVED));
 	unit_cluster_destroy(&cluster);
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The index: its map, its growth step by step, collisions, a full table, a table that cannot be
- * built.
+/* An index with one table: its map, its changes step by step, collisions, a full table, and a table
+ * that cannot be built. test_index_change.c has many tables.
  */
 #include "storage/index/index.h"
 
@@ -25,8 +25,12 @@ struct fixture {
 	struct key_secret secret;
 	struct grace_period period;
 	struct reclaim *reclaim;
+	struct item_memory *memory;
 	struct index *index;
 	uint8_t (*blocks)[64]; /* an item each, with a key of 8 bytes */
+	uint64_t now_ms;
+	/* A test can forge the low half of the digest of an item's key. */
+	uint64_t forged[ITEM_MAX];
 };
 
 static void free_retired(void *context, void *object, uint32_t argument)
@@ -38,16 +42,19 @@ static void free_retired(void *context, void *object, uint32_t argument)
 
 static void open_fixture(struct fixture *fixture)
 {
-	struct index_options options = { .name = "unit", .capacity_initial = 1 };
+	struct index_options options = { .name = "unit", .worker_count = 1, .table_count = 1 };
+	const struct item_memory_options memory = { .limit_bytes = 1 << 20 };
 	uint64_t random = 5;
 
-	*fixture = (struct fixture){ 0 };
+	*fixture = (struct fixture){ .now_ms = 1 };
 	fixture->blocks = calloc(ITEM_MAX, sizeof(*fixture->blocks));
 	for (uint32_t i = 0; i < KEY_SECRET_SIZE; i++)
 		fixture->secret.bytes[i] = (uint8_t)unit_random(&random);
 	CU_ASSERT_EQUAL_FATAL(
 		reclaim_create(&fixture->reclaim, &fixture->period, free_retired, fixture), 0);
+	CU_ASSERT_EQUAL_FATAL(item_memory_create(&fixture->memory, &memory), 0);
 	options.reclaim = fixture->reclaim;
+	options.memory = fixture->memory;
 	CU_ASSERT_EQUAL_FATAL(index_create(&fixture->index, &options), 0);
 }
 
@@ -55,6 +62,7 @@ static void close_fixture(struct fixture *fixture)
 {
 	reclaim_destroy(fixture->reclaim);
 	index_destroy(fixture->index);
+	item_memory_destroy(fixture->memory);
 	free(fixture->blocks);
 }
 
@@ -142,26 +150,39 @@ static void pass_grace(struct fixture *fixture)
 	reclaim_poll(fixture->reclaim, UINT32_MAX);
 }
 
+/* The owner asks for a table if one is due, the housekeeper builds it, and the owner publishes it. */
 static void keep_house(struct fixture *fixture)
 {
-	while (index_housekeeping(fixture->index))
-		;
-}
-
-static void move(struct index *index, struct key_digest digest, struct item *item)
-{
-	index_move(index, &digest, &item, 1, &(struct index_mover){ check_locator, index });
-}
-
-/* Offers all of the first 'count' items to be moved. */
-static void move_all(struct fixture *fixture, uint32_t count)
-{
-	for (uint32_t i = 0; i < count && index_is_moving(fixture->index); i++) {
-		struct item *item = item_of(fixture, i);
-		struct key_digest digest = key_of(fixture, i).digest;
-
-		move(fixture->index, digest, item);
+	for (uint32_t i = 0; i < 2; i++) {
+		index_review(fixture->index, ++fixture->now_ms);
+		while (index_housekeeping(fixture->index, 0))
+			continue;
 	}
+}
+
+static struct key_digest digest_of(void *context, const struct item *item)
+{
+	const struct fixture *fixture = context;
+	struct key_digest digest = key_digest(&fixture->secret, item->bytes, item->key_size);
+
+	digest.low = fixture->forged[(const uint8_t(*)[64])item - fixture->blocks] ?: digest.low;
+	return digest;
+}
+
+static void note_moved(void *context, const struct item *item, uint32_t locator)
+{
+	check_locator(((struct fixture *)context)->index, item, locator);
+}
+
+static void move_some(struct fixture *fixture, uint32_t calls)
+{
+	for (uint32_t i = 0; i < calls && index_is_moving(fixture->index); i++)
+		index_move(fixture->index, &(struct index_mover){ digest_of, note_moved, fixture });
+}
+
+static void move_all(struct fixture *fixture)
+{
+	move_some(fixture, ITEM_MAX);
 }
 
 static struct index_stats stats_of(const struct fixture *fixture)
@@ -203,44 +224,24 @@ static void growth_goes_step_by_step(void)
 	CU_ASSERT_EQUAL(capacity, INDEX_TABLE_ENTRY_MIN);
 	while (count < capacity * 3 / 4 + 1)
 		CU_ASSERT(insert(&fixture, count++));
-	CU_ASSERT_FALSE(stats_of(&fixture).is_growing); /* nobody built a table */
-	keep_house(&fixture);
-	CU_ASSERT_FALSE(stats_of(&fixture).is_growing); /* the owner takes it at its next insert */
+	index_review(fixture.index, ++fixture.now_ms);
+	CU_ASSERT(index_awaits_housekeeper(fixture.index));
+	CU_ASSERT(index_housekeeping(fixture.index, 0));
 	CU_ASSERT(insert(&fixture, count++));
+	CU_ASSERT_FALSE(stats_of(&fixture).is_growing); /* the owner may hold positions */
+	index_review(fixture.index, fixture.now_ms);
 	CU_ASSERT(stats_of(&fixture).is_growing);
 	CU_ASSERT_EQUAL(stats_of(&fixture).capacity, 2 * capacity + 1);
 	CU_ASSERT_FALSE(index_is_moving(fixture.index)); /* a reader may hold the old view */
 	CU_ASSERT_EQUAL(missing(&fixture, count), 0);
 	pass_grace(&fixture);
 	CU_ASSERT(index_is_moving(fixture.index));
-	move_all(&fixture, count / 2);
+	move_some(&fixture, 10);
 	CU_ASSERT(index_is_moving(fixture.index));
 	CU_ASSERT_EQUAL(missing(&fixture, count), 0);
-	move_all(&fixture, count);
+	move_all(&fixture);
 	CU_ASSERT_FALSE(stats_of(&fixture).is_growing);
 	CU_ASSERT_EQUAL(stats_of(&fixture).grown, 1);
-	CU_ASSERT_EQUAL(missing(&fixture, count), 0);
-	close_fixture(&fixture);
-}
-
-static void growth_need_not_wait_for_an_insert(void)
-{
-	struct fixture fixture;
-	uint32_t count = 0;
-
-	open_fixture(&fixture);
-	while (count < INDEX_TABLE_ENTRY_MIN * 3 / 4 + 1)
-		CU_ASSERT(insert(&fixture, count++));
-	index_grow_when_due(fixture.index);
-	CU_ASSERT_FALSE(stats_of(&fixture).is_growing); /* nobody built a table */
-	keep_house(&fixture);
-	index_grow_when_due(fixture.index);
-	CU_ASSERT(stats_of(&fixture).is_growing);
-	pass_grace(&fixture);
-	move_all(&fixture, count);
-	CU_ASSERT_EQUAL(stats_of(&fixture).grown, 1);
-	index_grow_when_due(fixture.index); /* there is room now */
-	CU_ASSERT_FALSE(stats_of(&fixture).is_growing);
 	CU_ASSERT_EQUAL(missing(&fixture, count), 0);
 	close_fixture(&fixture);
 }
@@ -284,13 +285,13 @@ static void a_table_left_behind_is_destroyed(void)
 		keep_house(&fixture);
 	}
 	pass_grace(&fixture);
-	move_all(&fixture, 1000);
+	move_all(&fixture);
 	CU_ASSERT_EQUAL(stats_of(&fixture).grown, 1);
-	CU_ASSERT_FALSE(index_housekeeping(fixture.index));
+	CU_ASSERT_FALSE(index_housekeeping(fixture.index, 0));
 	both = table_bytes();
 	CU_ASSERT(both > first);
 	pass_grace(&fixture);
-	CU_ASSERT(index_housekeeping(fixture.index));
+	CU_ASSERT(index_housekeeping(fixture.index, 0));
 	CU_ASSERT_EQUAL(table_bytes(), both - first);
 	CU_ASSERT_EQUAL(missing(&fixture, 1000), 0);
 	close_fixture(&fixture);
@@ -309,7 +310,7 @@ static void writes_during_growth_are_seen(void)
 		keep_house(&fixture);
 	}
 	pass_grace(&fixture);
-	move_all(&fixture, count / 2);
+	move_some(&fixture, 10);
 	CU_ASSERT(stats_of(&fixture).is_growing);
 	for (uint32_t i = 0; i < count; i += 5) { /* some in each table */
 		key = key_of(&fixture, i);
@@ -321,7 +322,7 @@ static void writes_during_growth_are_seen(void)
 		CU_ASSERT_PTR_NULL(look_up(&fixture, &key));
 		CU_ASSERT(insert(&fixture, i));
 	}
-	move_all(&fixture, count);
+	move_all(&fixture);
 	CU_ASSERT_FALSE(stats_of(&fixture).is_growing);
 	CU_ASSERT_EQUAL(missing(&fixture, count), 0);
 	CU_ASSERT_EQUAL(stats_of(&fixture).entries, count);
@@ -345,7 +346,7 @@ static void a_full_table_refuses_and_recovers(void)
 	keep_house(&fixture);
 	CU_ASSERT(insert(&fixture, count++));
 	pass_grace(&fixture);
-	move_all(&fixture, count);
+	move_all(&fixture);
 	CU_ASSERT_EQUAL(stats_of(&fixture).grown, 1);
 	CU_ASSERT_EQUAL(missing(&fixture, count), 0);
 	close_fixture(&fixture);
@@ -371,10 +372,13 @@ static void inserts_leave_room_for_what_is_to_be_moved(void)
 	CU_ASSERT_EQUAL(insert_status(&fixture, count), STATUS_RETRY);
 	CU_ASSERT(count >= stats_of(&fixture).capacity / 8 * 7);
 	pass_grace(&fixture);
-	move_all(&fixture, count);
+	move_all(&fixture);
 	CU_ASSERT_EQUAL(stats_of(&fixture).grown, 1);
 	CU_ASSERT_EQUAL(missing(&fixture, count), 0);
-	CU_ASSERT(insert(&fixture, count++)); /* into the next table, built meanwhile */
+	pass_grace(&fixture);
+	keep_house(&fixture);
+	keep_house(&fixture);
+	CU_ASSERT(insert(&fixture, count++)); /* into the next table */
 	CU_ASSERT(stats_of(&fixture).is_growing);
 	close_fixture(&fixture);
 }
@@ -391,27 +395,40 @@ static struct rte_ring *block_table(uint32_t table)
 	return ring;
 }
 
+/* Lets so much time pass, and returns how often the owner has asked for a table. */
+static uint32_t count_attempts(struct fixture *fixture, uint32_t ms)
+{
+	uint32_t attempts = 0;
+
+	for (; ms > 0; ms--) {
+		index_review(fixture->index, ++fixture->now_ms);
+		attempts += index_awaits_housekeeper(fixture->index);
+		index_housekeeping(fixture->index, 0);
+	}
+	return attempts;
+}
+
 static void building_is_tried_again_and_less_often(void)
 {
 	struct fixture fixture;
-	struct rte_ring *rings[3];
-	uint32_t count = 0, calls = 2;
+	struct rte_ring *rings[26];
+	uint32_t count = 0;
 
 	open_fixture(&fixture);
-	for (uint32_t i = 0; i < 3; i++)
+	for (uint32_t i = 0; i < RTE_DIM(rings); i++)
 		rings[i] = block_table(i + 1);
 	while (insert(&fixture, count))
 		count++;
+	CU_ASSERT(count_attempts(&fixture, 200) <= 22);
 	CU_ASSERT_EQUAL(insert_status(&fixture, count), STATUS_RETRY);
-	CU_ASSERT_FALSE(index_housekeeping(fixture.index));
+	CU_ASSERT(count_attempts(&fixture, 100) <= 2);
 	CU_ASSERT_EQUAL(insert_status(&fixture, count), STATUS_NO_SPACE);
-	while (!index_housekeeping(fixture.index) && calls < 100)
-		calls++;
-	CU_ASSERT_EQUAL(calls, 11); /* fails in calls 1, 3 and 6, skips 2, 4-5 and 7-10 */
+	CU_ASSERT(index_review_due_ms(fixture.index, fixture.now_ms) > fixture.now_ms + 1);
+	CU_ASSERT(count_attempts(&fixture, 2000) > 0);
 	CU_ASSERT(insert(&fixture, count++));
 	CU_ASSERT(stats_of(&fixture).is_growing);
 	CU_ASSERT_EQUAL(missing(&fixture, count), 0);
-	for (uint32_t i = 0; i < 3; i++)
+	for (uint32_t i = 0; i < RTE_DIM(rings); i++)
 		rte_ring_free(rings[i]);
 	close_fixture(&fixture);
 }
@@ -434,7 +451,7 @@ static void without_a_heap_the_eal_has_memory(void)
 		keep_house(&fixture);
 	}
 	pass_grace(&fixture);
-	move_all(&fixture, count);
+	move_all(&fixture);
 	CU_ASSERT_EQUAL(stats_of(&fixture).grown, 1);
 	CU_ASSERT_EQUAL(missing(&fixture, count), 0);
 	close_fixture(&fixture);
@@ -529,11 +546,8 @@ static void growth_moves_keys_that_collide(void)
 		keep_house(&fixture);
 	}
 	pass_grace(&fixture);
-	move(fixture.index, y.key.digest, y.item);
 	CU_ASSERT_PTR_EQUAL(look_up(&fixture, &y.key), y.item);
-	move(fixture.index, x.key.digest, x.item);
-	CU_ASSERT_EQUAL(stats_of(&fixture).moved, 2);
-	move_all(&fixture, count);
+	move_all(&fixture);
 	CU_ASSERT_EQUAL(stats_of(&fixture).grown, 1);
 	CU_ASSERT_PTR_EQUAL(look_up(&fixture, &x.key), x.item);
 	CU_ASSERT_PTR_EQUAL(look_up(&fixture, &y.key), y.item);
@@ -553,6 +567,7 @@ static void keys_that_a_table_cannot_tell_apart_are_both_stored(void)
 	for (uint32_t i = 0; i < 3; i++) {
 		keys[i] = key_of(&fixture, 10000 + i);
 		keys[i].digest.low = keys[0].digest.low ^ (i > 0 ? differences[i - 1] : 0);
+		fixture.forged[10000 + i] = keys[i].digest.low;
 		CU_ASSERT_PTR_NULL(look_up(&fixture, &keys[i]));
 		CU_ASSERT_EQUAL(insert_item(fixture.index, &keys[i], item_of(&fixture, 10000 + i)),
 				STATUS_OK);
@@ -562,14 +577,11 @@ static void keys_that_a_table_cannot_tell_apart_are_both_stored(void)
 		keep_house(&fixture);
 	}
 	pass_grace(&fixture);
-	for (uint32_t i = 3; i-- > 0;) {
-		struct item *item = item_of(&fixture, 10000 + i);
-
-		move(fixture.index, keys[i].digest, item);
+	for (uint32_t i = 0; i < 100; i++) {
+		move_some(&fixture, 1);
 		for (uint32_t j = 0; j < 3; j++)
 			CU_ASSERT_PTR_EQUAL(look_up(&fixture, &keys[j]), item_of(&fixture, 10000 + j));
 	}
-	move_all(&fixture, count);
 	CU_ASSERT_EQUAL(stats_of(&fixture).grown, 1);
 	for (uint32_t i = 0; i < 3; i++) {
 		CU_ASSERT_PTR_EQUAL(look_up(&fixture, &keys[i]), item_of(&fixture, 10000 + i));
@@ -577,6 +589,61 @@ static void keys_that_a_table_cannot_tell_apart_are_both_stored(void)
 		CU_ASSERT_PTR_NULL(look_up(&fixture, &keys[i]));
 	}
 	CU_ASSERT_EQUAL(missing(&fixture, count), 0);
+	close_fixture(&fixture);
+}
+
+static void change_while_due(struct fixture *fixture)
+{
+	for (uint32_t i = 0; i < 8; i++) {
+		keep_house(fixture);
+		pass_grace(fixture);
+		move_all(fixture);
+	}
+}
+
+/* The digests differ in one bit, which chooses the bucket only in the larger table. */
+static void keys_that_collide_in_the_smaller_table_both_stay(void)
+{
+	struct fixture fixture;
+	struct key_ref keys[2];
+
+	open_fixture(&fixture);
+	index_expect(fixture.index, 6200, false);
+	change_while_due(&fixture);
+	CU_ASSERT_EQUAL(stats_of(&fixture).capacity, 16383);
+	for (uint32_t i = 0; i < 2; i++) {
+		keys[i] = key_of(&fixture, i);
+		fixture.forged[i] = keys[i].digest.low = keys[0].digest.low ^ i << 9;
+		CU_ASSERT_EQUAL(insert_item(fixture.index, &keys[i], item_of(&fixture, i)),
+				STATUS_OK);
+	}
+	for (uint32_t i = 0; i < 2; i++) {
+		fixture.now_ms += 100000;
+		change_while_due(&fixture);
+	}
+	CU_ASSERT_EQUAL(stats_of(&fixture).capacity, 1023);
+	CU_ASSERT_FALSE(stats_of(&fixture).is_growing);
+	for (uint32_t i = 0; i < 2; i++)
+		CU_ASSERT_PTR_EQUAL(look_up(&fixture, &keys[i]), item_of(&fixture, i));
+	close_fixture(&fixture);
+}
+
+static void a_table_that_has_become_too_small_is_not_used(void)
+{
+	struct fixture fixture;
+
+	open_fixture(&fixture);
+	index_expect(fixture.index, 6200, false);
+	change_while_due(&fixture);
+	for (uint32_t i = 0; i < 2; i++)
+		index_review(fixture.index, fixture.now_ms += 100000);
+	CU_ASSERT_FATAL(index_awaits_housekeeper(fixture.index));
+	for (uint32_t i = 0; i < 9000; i++)
+		CU_ASSERT(insert(&fixture, i));
+	change_while_due(&fixture);
+	CU_ASSERT_EQUAL(stats_of(&fixture).capacity, 16383);
+	CU_ASSERT_EQUAL(stats_of(&fixture).moved, 0);
+	CU_ASSERT_EQUAL(missing(&fixture, 9000), 0);
 	close_fixture(&fixture);
 }
 
@@ -644,6 +711,7 @@ static void tables_that_cannot_be_packed_work_as_well(void)
 		a_full_table_refuses_and_recovers();
 		growth_moves_keys_that_collide();
 		keys_that_a_table_cannot_tell_apart_are_both_stored();
+		keys_that_collide_in_the_smaller_table_both_stay();
 	}
 }
 
@@ -652,7 +720,6 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(entries_are_found_replaced_and_removed),
 		UNIT_TEST(growth_goes_step_by_step),
-		UNIT_TEST(growth_need_not_wait_for_an_insert),
 		UNIT_TEST(a_table_left_behind_is_destroyed),
 		UNIT_TEST(writes_during_growth_are_seen),
 		UNIT_TEST(a_full_table_refuses_and_recovers),
@@ -663,6 +730,8 @@ int main(void)
 		UNIT_TEST(a_key_whose_whole_digest_is_taken_is_refused),
 		UNIT_TEST(growth_moves_keys_that_collide),
 		UNIT_TEST(keys_that_a_table_cannot_tell_apart_are_both_stored),
+		UNIT_TEST(keys_that_collide_in_the_smaller_table_both_stay),
+		UNIT_TEST(a_table_that_has_become_too_small_is_not_used),
 		UNIT_TEST(tables_that_cannot_be_packed_work_as_well),
 		{ NULL, NULL },
 	};

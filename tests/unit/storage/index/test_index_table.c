@@ -169,7 +169,7 @@ static void the_owner_finds_what_everybody_finds(uint32_t entry_max)
 	CU_ASSERT_PTR_NOT_NULL_FATAL(table);
 	while (index_table_build(table) == -EAGAIN)
 		;
-	CU_ASSERT_PTR_NOT_NULL_FATAL(table->buckets.first);
+	CU_ASSERT_FATAL(index_buckets_are_known(&table->buckets));
 	for (uint32_t i = 0; i < count; i++)
 		wrong += index_table_add(table, digest_of(i), item_of(i)) < 0;
 	for (uint32_t i = 0; i < count; i++) {

@@ -20,6 +20,7 @@ static uint64_t fill(struct fixture *fixture, uint64_t first, uint64_t count_max
 			break;
 		retries = status == STATUS_OK ? 0 : retries + 1;
 		count += status == STATUS_OK;
+		fixture->now_ms += retries > 0;
 		if (count % 16 == 0 || retries > 0)
 			fixture_turn(fixture);
 	}
@@ -32,11 +33,12 @@ static enum room_limit try(struct room room, uint64_t count)
 }
 
 /* The prediction is made after the first 1,000 items, and has to hold to within 8 %. */
-static void expect_limit(size_t memory_kb, size_t shared_kb, enum room_limit limit)
+static void expect_limit_of(size_t memory_kb, size_t shared_kb, enum room_limit limit,
+			    bool is_announced)
 {
 	struct fixture fixture;
-	struct room room;
-	uint64_t count;
+	struct room room, full;
+	uint64_t count, bytes;
 
 	fixture_open(&fixture, &(struct fixture_options){ .memory_bytes = memory_kb << 10,
 							  .shared_bytes = shared_kb << 10,
@@ -44,12 +46,26 @@ static void expect_limit(size_t memory_kb, size_t shared_kb, enum room_limit lim
 							  .partition_count = 4 });
 	fill(&fixture, 0, 1000);
 	shard_room(&fixture.shard, 1, NULL, &room);
-	CU_ASSERT_EQUAL(room_first_limit(&room, ROOM_FOR_OWNER, NULL), limit);
+	CU_ASSERT_EQUAL(room_first_limit(&room, ROOM_FOR_OWNER, &bytes), limit);
+	if (is_announced)
+		shard_expect(fixture.shard, room_need_of(1, ITEM_BYTES));
 	count = fill(&fixture, 1000, UINT64_MAX);
-	CU_ASSERT_EQUAL(try(room, count * 92 / 100), ROOM_NO_LIMIT);
-	CU_ASSERT_NOT_EQUAL(try(room, count * 108 / 100), ROOM_NO_LIMIT);
+	shard_room(&fixture.shard, 1, NULL, &full);
+	if (is_announced) {
+		CU_ASSERT_EQUAL(try(room, count * 92 / 100), ROOM_NO_LIMIT);
+		CU_ASSERT_NOT_EQUAL(try(room, count * 108 / 100), ROOM_NO_LIMIT);
+	} else {
+		CU_ASSERT(bytes > (full.used_bytes - room.used_bytes) * 92 / 100);
+		CU_ASSERT(bytes < (full.used_bytes - room.used_bytes) * 108 / 100);
+	}
 	CU_ASSERT_EQUAL(shard_find_limit(fixture.shard, ROOM_FOR_WRITES), limit);
 	fixture_close(&fixture);
+}
+
+static void expect_limit(size_t memory_kb, size_t shared_kb, enum room_limit limit)
+{
+	expect_limit_of(memory_kb, shared_kb, limit, false);
+	expect_limit_of(memory_kb, shared_kb, limit, true);
 }
 
 static void memory_is_the_limit_without_a_limit_of_the_process(void)
@@ -59,12 +75,8 @@ static void memory_is_the_limit_without_a_limit_of_the_process(void)
 
 static void the_index_takes_its_growth_from_the_items(void)
 {
-	expect_limit(32768, 28000, ROOM_PROCESS);
-}
-
-static void an_index_that_cannot_grow_is_the_limit(void)
-{
-	expect_limit(32768, 18000, ROOM_INDEX);
+	for (size_t shared_kb = 16000; shared_kb <= 32000; shared_kb += 2000)
+		expect_limit(32768, shared_kb, ROOM_PROCESS);
 }
 
 static void a_new_copy_leaves_two_reserves(void)
@@ -128,7 +140,6 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(memory_is_the_limit_without_a_limit_of_the_process),
 		UNIT_TEST(the_index_takes_its_growth_from_the_items),
-		UNIT_TEST(an_index_that_cannot_grow_is_the_limit),
 		UNIT_TEST(a_new_copy_leaves_two_reserves),
 		UNIT_TEST(an_open_reserve_takes_writes_up_to_its_last_quarter),
 		UNIT_TEST(everything_fits_a_cache_and_a_node_that_says_nothing),
