@@ -82,6 +82,16 @@ static uint64_t find_headroom(const struct link_share *link, uint64_t round_trip
 		   MIN(FIRST_BYTES_PER_MS * round_trip_us / 1000, LINK_HEADROOM_SIZE));
 }
 
+/* Returns whether the flow has lately seen less of a queue than the window makes on a full link. A
+ * connection tells only its shortest round trip of all time, so that counts only while it is young.
+ */
+static bool has_found_room(const struct link_flow *flow, uint64_t round_trip_us,
+			   uint64_t shortest_us, uint64_t now_ms)
+{
+	return round_trip_us <= shortest_us * 3 / 2 + LINK_SLACK_US &&
+	       now_ms < flow->began_ms + LINK_YOUNG_MS;
+}
+
 uint32_t link_share_receive(struct link_share *link, struct link_flow *flow, uint64_t size,
 			    uint32_t round_trip_us, uint64_t now_ms)
 {
@@ -100,10 +110,14 @@ uint32_t link_share_receive(struct link_share *link, struct link_flow *flow, uin
 		end_round(link, now_ms);
 
 	uncount_flow(link, flow);
+	if (flow->round == 0)
+		flow->began_ms = now_ms;
 	flow->round = link->round;
 	link->flows_now++;
 	window /= link->flows_now + link->flows_before;
 	pthread_mutex_unlock(&link->lock);
+	if (has_found_room(flow, round_trip_us, shortest_us, now_ms))
+		window *= LINK_ROOM_FACTOR;
 	return (uint32_t)MIN(window, INT32_MAX);
 }
 

@@ -15,6 +15,11 @@
  * The window is divided evenly among the pipes that have received bytes in this round or the one
  * before, so a pipe that idles or stalls takes nothing from the others.
  *
+ * Busy CPUs lengthen most round trips too, and the window would then cost speed although the link
+ * has room. But a full link lengthens all of them. So a new pipe that has seen a short round trip
+ * gets several times its part for a while: see has_found_room(). If that fills the queue, the next
+ * pipes see the queue, and get only their parts.
+ *
  * Thread safety: any thread may call these functions, but only one at a time with the same flow.
  */
 #ifndef CONTROLPLANE_MIGRATION_LINK_SHARE_H
@@ -31,6 +36,9 @@
 #define LINK_SLACK_US 500u
 /* A long path gets at least so many bytes of headroom, whatever its rate. */
 #define LINK_HEADROOM_SIZE 180000u
+/* A pipe that has found room on the link gets so many times its part, until it has this age. */
+#define LINK_ROOM_FACTOR 4u
+#define LINK_YOUNG_MS 100u
 /* The round trips of so many sources are remembered. */
 #define LINK_SOURCE_COUNT_MAX 128u
 
@@ -64,6 +72,7 @@ struct link_flow {
 	uint64_t node;
 	/* The flow has last received bytes in this round. It is 0 if it never has. */
 	uint64_t round;
+	uint64_t began_ms; /* It has received its first bytes then. */
 	/* The flow has booked so many bytes of the total rate, and may move them from that time. */
 	size_t booked;
 	uint64_t due_ms;

@@ -101,8 +101,23 @@ static void a_far_source_gets_a_larger_window_than_a_near_one(void)
 	struct link_flow near = { .node = 1 }, far = { .node = 2 };
 
 	link_share_receive(&link, &far, 1, 10000, 1);
-	CU_ASSERT(link_share_receive(&link, &near, 1, 50, 1) < GBIT);
-	CU_ASSERT(link_share_receive(&link, &far, 1, 10000, 1) > 5 * GBIT);
+	CU_ASSERT(link_share_receive(&link, &near, 1, 50, 1) < LINK_ROOM_FACTOR * GBIT);
+	CU_ASSERT(link_share_receive(&link, &far, 1, 10000, 1) > 5 * LINK_ROOM_FACTOR * GBIT);
+}
+
+static void only_a_young_pipe_that_has_seen_no_queue_gets_more_than_its_part(void)
+{
+	struct link_share link = { 0 };
+	struct link_flow lucky = { .node = 1 }, queued = { .node = 1 };
+	const uint32_t queued_us = 3001 + LINK_SLACK_US;
+	uint32_t part;
+
+	link_share_receive(&link, &lucky, 1, 2000, 1);
+	part = link_share_receive(&link, &queued, 1, queued_us, 1);
+	CU_ASSERT_EQUAL(link_share_receive(&link, &lucky, 1, 2000, 1), LINK_ROOM_FACTOR * part);
+	link_share_receive(&link, &queued, 1, queued_us, 1 + LINK_YOUNG_MS);
+	part = link_share_receive(&link, &queued, 1, queued_us, 1 + LINK_YOUNG_MS);
+	CU_ASSERT_EQUAL(link_share_receive(&link, &lucky, 1, 2000, 1 + LINK_YOUNG_MS), part);
 }
 
 static void a_longer_path_is_learned_after_a_pause(void)
@@ -172,6 +187,7 @@ int main(void)
 		UNIT_TEST(any_link_is_full_and_has_a_short_queue),
 		UNIT_TEST(pipes_that_stall_or_end_leave_their_part_to_the_others),
 		UNIT_TEST(a_far_source_gets_a_larger_window_than_a_near_one),
+		UNIT_TEST(only_a_young_pipe_that_has_seen_no_queue_gets_more_than_its_part),
 		UNIT_TEST(a_longer_path_is_learned_after_a_pause),
 		UNIT_TEST(more_sources_than_are_remembered_get_windows),
 		UNIT_TEST(each_direction_keeps_the_total_rate_and_no_pipe_starves),
