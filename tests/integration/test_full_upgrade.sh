@@ -1,0 +1,90 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# A store of the last release is full at a size that suited its index best, and is upgraded under the same limit.
+# Its one table has 2^20 places of 24 bytes, and its items take 48 bytes each. Table and memory are full at about the same time.
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
+# shellcheck source=tests/integration/copies_lib.sh
+. "$(dirname "$0")/copies_lib.sh"
+# shellcheck source=tests/integration/migration_lib.sh
+. "$(dirname "$0")/migration_lib.sh"
+# shellcheck source=tests/integration/release_lib.sh
+. "$(dirname "$0")/release_lib.sh"
+# shellcheck source=tests/integration/production_lib.sh
+. "$(dirname "$0")/production_lib.sh"
+
+PRODUCTION_PLAIN=1
+
+# least_limit ARGUMENT...: prints the MiB with which items and index of the last release share just storage.memory.
+least_limit() {
+	in_net a "$OLD_GODWITD" --check-config "$@" --set node.memory_max=20M 2>&1 | grep -oP 'at least \K[0-9]+' || true
+}
+
+# fill_until_refused SERVER
+fill_until_refused() {
+	! in_net a "$BUILD/godwit-bench" --server "$1" --load 3M --value-size 8 --ttl 24h --ops 32 --duration 0 >"$WORK/output" 2>&1 ||
+		fail "the store has refused nothing"
+	expect_match "refusal" "$(cat "$WORK/output")" no_space
+}
+
+# expect_peak_within NODE MIB
+expect_peak_within() {
+	expect_at_most "KiB that $1 has had resident" "$(awk '/^VmHWM/ { print $2 }' "/proc/$(node_pid "$1")/status")" $(($2 * 1024))
+}
+
+test_a_full_single_store_opens_whole() {
+	local items limit options=(--set data.port.kind=socket --set data.address=127.0.0.1/8 --set data.workers=1
+		--set storage.huge_pages=off --set storage.memory=70M --set storage.snapshot="$WORK/items")
+	skip_when_sanitized
+	use_release "$LAST_RELEASE"
+	net_create a
+	limit=$(least_limit "${options[@]}")
+	GODWITD=$OLD_GODWITD node_start a "${options[@]}" --set node.memory_max="$limit"M
+	fill_until_refused 127.0.0.1
+	items=$(ctl a count)
+	expect_at_most "items of a table that is nearly full" 960000 "$items"
+	node_stop a
+	for _ in first second; do
+		node_start a "${options[@]}" --set node.memory_max="$limit"M
+		expect_equal "items" "$(ctl a count)" "$items"
+		expect_peak_within a "$limit"
+		node_stop a
+	done
+}
+
+# upgrade_full_cluster [ARGUMENT...]
+upgrade_full_cluster() {
+	local items limit node
+	skip_when_sanitized
+	use_release "$LAST_RELEASE"
+	production_prepare --set storage.memory=70M --set storage.huge_pages=off "$@"
+	limit=$(least_limit --config "$WORK/a/godwitd.yaml" "${PRODUCTION_OPTIONS[@]}")
+	PRODUCTION_OPTIONS+=(--set node.memory_max="$limit"M)
+	GODWITD=$OLD_GODWITD production_start a b c
+	wait_until 60 are_well a b c
+	fill_until_refused 10.77.0.1
+	items=$(ctl a count)
+	expect_at_most "items of tables that are nearly full" 1250000 "$items"
+	for node in c b a; do
+		node_stop $node
+		! logged $node 'items are lost' || fail "$node lost items"
+		production_start $node
+		wait_until 90 has_share $node
+		wait_until 90 has_copies $node 2
+		expect_equal "items after the upgrade of $node" "$(ctl $node count)" "$items"
+		expect_peak_within $node "$limit"
+	done
+}
+
+test_a_full_cluster_upgrades_node_by_node() {
+	upgrade_full_cluster --set data.workers=1
+}
+
+# A restarted node has nothing, and gets all its copies from the others.
+test_a_full_cluster_without_snapshots_upgrades_node_by_node() {
+	upgrade_full_cluster --set data.workers=1 --set storage.snapshot=none
+}
+
+run_tests
