@@ -454,19 +454,17 @@ static void announce_items(struct load *load)
 	const struct snapshot_info *info = options->info;
 	uint64_t entries[WORKER_COUNT_MAX] = { 0 }, total = 0;
 
-	for (uint32_t i = 0; i < info->row_count; i++) {
-		if (!options->is_limited)
-			entries[info->rows[i].partition % worker_count] += info->rows[i].items;
-		total += info->rows[i].items;
-	}
+	for (uint32_t i = 0; i < info->row_count && !options->is_limited; i++)
+		entries[info->rows[i].partition % worker_count] += info->rows[i].items;
 	if (options->is_limited && !options->is_evicting)
 		count_ahead(load, entries, worker_count);
+	for (uint32_t i = 0; i < worker_count; i++)
+		total += entries[i];
 	for (uint32_t i = 0; i < info->row_count && total > 0; i++) {
 		const uint64_t size = options->reader->head.memory / total;
 		const uint64_t count = entries[info->rows[i].partition % worker_count];
 
-		load->commands[i].expected =
-			(struct room_need){ options->is_limited ? 0 : size * count, count };
+		load->commands[i].expected = (struct room_need){ size * count, count };
 	}
 }
 

@@ -73,7 +73,8 @@ static void settle_spare(struct index *index)
  */
 static bool settle_tables(struct index *index, uint64_t slot_bytes)
 {
-	uint64_t bytes = 0, second_bytes = 0;
+	const struct index_table *second = index->built;
+	uint64_t bytes = 0;
 	bool has_worked = false;
 
 	for (uint32_t i = 0; i < index->section_count; i++) {
@@ -81,11 +82,12 @@ static bool settle_tables(struct index *index, uint64_t slot_bytes)
 
 		has_worked |= index_table_prefault(view->current);
 		bytes += index_table_resident_bytes(view->current);
-		second_bytes += view->previous ? index_table_resident_bytes(view->previous) : 0;
+		if (view->current == index->built)
+			second = index->replaced;
 	}
-	if (index_step(index) == INDEX_WANTED && index->handed)
-		second_bytes += index_table_resident_bytes(index->handed->table);
-	__atomic_store_n(&index->stats.resident_bytes, bytes + second_bytes, __ATOMIC_RELAXED);
+	__atomic_store_n(&index->stats.resident_bytes,
+			 bytes + (second ? index_table_resident_bytes(second) : 0),
+			 __ATOMIC_RELAXED);
 	/* The memory of a change does not cover what a shrinking table has had. */
 	if (!index->has_begun || bytes + slot_bytes > index->held_bytes)
 		set_loan(index->memory, &index->held_bytes, bytes + slot_bytes);
@@ -115,6 +117,7 @@ static int take_memory(struct index *index)
 		return -ENOMEM;
 	spare->changes++;
 	index->has_begun = true;
+	index->replaced = rcu_dereference(index->changed->view)->current;
 	return 0;
 }
 
@@ -125,6 +128,7 @@ static void end_change(struct index *index)
 
 	generation_destroy(index->handed);
 	index->handed = NULL;
+	index->built = NULL;
 	set_loan(index->memory, &index->extra_bytes, 0);
 	if (spare->user == index)
 		spare->user = NULL;
@@ -141,6 +145,7 @@ static bool build_wanted(struct index *index)
 
 	if (error == 0)
 		error = build(index, index->wanted);
+	index->built = index->handed ? index->handed->table : NULL;
 	if (error == 0) {
 		index_go_to(index, INDEX_BUILT);
 	} else if (error == -ENOMEM) {

@@ -56,7 +56,7 @@ static uint64_t bytes_to_change(const struct index_section *section, uint32_t wa
 	return index_table_bytes_to_build(RTE_MAX(capacity_of(section), wanted));
 }
 
-/* A table can always shrink. The rest for its growth is borrowed gradually, with the last quarter of the entries before it. */
+/* The node holds what a table needs to shrink. The rest for its growth is borrowed gradually, with the last quarter of the entries before it. */
 static uint64_t bytes_for_next_change(const struct index *index,
 				      const struct index_section *section)
 {
@@ -122,6 +122,7 @@ static void note_refusal(struct index *index, uint64_t now_ms)
 {
 	index->is_refused = false;
 	index->expected = 0;
+	index->awaits_payment = item_memory_is_in_debt(index->memory);
 	index->refused_ms = index->refused_ms ?: now_ms;
 	index->retry_ms = now_ms + 1 + RTE_MIN((now_ms - index->refused_ms) / 4, REFUSED_PAUSE_MS_MAX);
 }
@@ -189,6 +190,10 @@ static __rte_noinline void begin_change(struct index *index, uint64_t now_ms)
 	review_expected(index, now_ms);
 	if (index->is_refused)
 		note_refusal(index, now_ms);
+	if (index->awaits_payment && !item_memory_is_in_debt(index->memory)) {
+		index->awaits_payment = false;
+		index->retry_ms = 0;
+	}
 	review_full(index);
 	survey = survey_sections(index);
 	index->lacks_expected = survey.lacks_expected;
@@ -235,6 +240,7 @@ void index_publish(struct index *index, struct index_section *section)
 /* Entries may have come while a smaller table was built. */
 static void take_built(struct index *index)
 {
+	__atomic_store_n(&index->is_urgent, false, __ATOMIC_RELAXED);
 	index->refused_ms = 0;
 	__atomic_store_n(&index->entry_limit, UINT64_MAX, __ATOMIC_RELAXED);
 	if (index->changed->current->table->entry_count >= index->wanted / 8 * 7) {
@@ -291,7 +297,8 @@ void index_move(struct index *index, const struct index_mover *mover)
 	const struct index_table *previous = index->changed->previous->table;
 	struct key_digest digests[INDEX_MOVE_MAX];
 	struct item *items[INDEX_MOVE_MAX];
-	const uint32_t count = index_table_next(previous, &index->cursor, items, INDEX_MOVE_MAX);
+	const uint32_t count =
+		previous->entry_count ? index_table_next(previous, &index->cursor, items, INDEX_MOVE_MAX) : 0;
 
 	for (uint32_t i = 0; i < count; i++) {
 		digests[i] = mover->digest_of(mover->context, items[i]);
@@ -327,7 +334,7 @@ void index_reclaimed(struct index *index, void *object, uint32_t argument)
 void index_expect(struct index *index, uint64_t entries, bool is_tight)
 {
 	index->expected = RTE_MAX(index->expected, entries / index->section_count);
-	index->is_tight = is_tight;
+	index->is_tight |= is_tight;
 	index->has_arrivals = true;
 	index->surveyed_ms = 0;
 	index->lacks_expected = survey_sections(index).lacks_expected;

@@ -138,7 +138,7 @@ static struct group group_at(uint32_t step, uint32_t stage, uint32_t count)
 	return (struct group){ first, end < count ? end : count };
 }
 
-/* Stage 2 of a key whose guess was wrong. Few keys are in a table that is being replaced, so nothing is fetched ahead for them. */
+/* Stage 2 of a key whose guess was wrong. Nothing is fetched ahead in a table that is being replaced, because that does not last. */
 static __rte_noinline struct item *search(const struct index_section *section, uint64_t half,
 					  int32_t *position)
 {

@@ -82,6 +82,7 @@ struct index {
 	uint64_t returning_bytes; /* that the items will get from such tables */
 	uint64_t refused_ms;      /* No change has found memory since then. Otherwise this is 0. */
 	uint64_t retry_ms;
+	bool awaits_payment; /* The items' debt was the cause, so its end ends the pause. */
 	/* All sections were last looked at then, with so many entries. The time is 0 if that is outdated. */
 	uint64_t surveyed_ms;
 	uint64_t surveyed_entries;
@@ -100,6 +101,9 @@ struct index {
 	bool has_begun;       /* The change has its memory. */
 	uint64_t extra_bytes; /* borrowed for it, if it does not use the node's spare memory */
 	uint64_t held_bytes;  /* borrowed for the current tables and the slots */
+	/* One of these two is the change's second table, until it is destroyed. */
+	const struct index_table *replaced;
+	const struct index_table *built;
 	uint32_t tables_made;
 	char name[INDEX_NAME_SIZE];
 };

@@ -47,15 +47,21 @@ struct room_need {
 };
 
 /* A backup cannot refuse a write that its owner has executed. So it keeps a reserve for the writes that are under way when it becomes full, and takes
- * a new copy only if twice the reserve stays free. The number is how many reserves have to stay free.
+ * a new copy only if twice the reserve stays free.
  */
 enum room_use {
-	ROOM_FOR_OWNER = 0, /* a partition of a cluster with one copy */
+	ROOM_FOR_OWNER, /* a partition of a cluster with one copy */
 	/* A missing backup, at a node that has fewer copies than before. Writes may have filled that node into its last reserve. */
-	ROOM_FOR_REFILL = 0,
-	ROOM_FOR_WRITES = 1, /* further writes to the copies that a backup has */
-	ROOM_FOR_COPY = 2,   /* a new backup, or a move in a cluster with copies */
+	ROOM_FOR_REFILL,
+	ROOM_FOR_WRITES, /* further writes to the copies that a backup has */
+	ROOM_FOR_COPY,   /* a new backup, or a move in a cluster with copies */
 };
+
+/* Returns how many reserves have to stay free. */
+static inline uint32_t room_reserves(enum room_use use)
+{
+	return use == ROOM_FOR_COPY ? 2 : use == ROOM_FOR_WRITES;
+}
 
 /* A reserve is this share of the memory and of the index, and ROOM_RESERVE_BYTES_MAX of the memory at most. */
 #define ROOM_RESERVE_SHARE 16u
@@ -64,7 +70,7 @@ enum room_use {
 /* Entries that an index takes if it cannot grow. Its last sixteenth is too slow to fill. */
 static inline uint64_t room_entries_usable(uint64_t capacity, enum room_use use)
 {
-	return capacity / ROOM_RESERVE_SHARE * (ROOM_RESERVE_SHARE - 1 - use);
+	return capacity / ROOM_RESERVE_SHARE * (ROOM_RESERVE_SHARE - 1 - room_reserves(use));
 }
 
 /* Bytes that have to stay free of a memory of 'total_bytes'. */
@@ -72,7 +78,8 @@ static inline uint64_t room_bytes_reserved(uint64_t total_bytes, enum room_use u
 {
 	uint64_t reserve = total_bytes / ROOM_RESERVE_SHARE;
 
-	return use * (reserve < ROOM_RESERVE_BYTES_MAX ? reserve : ROOM_RESERVE_BYTES_MAX);
+	return room_reserves(use) *
+	       (reserve < ROOM_RESERVE_BYTES_MAX ? reserve : ROOM_RESERVE_BYTES_MAX);
 }
 
 /* Estimates it for 'entries' items, or parts of large values, that have 'bytes' of keys and values together. */

@@ -12,6 +12,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "storage/memory/index_spare.h"
 #include "storage/memory/item_memory.h"
 
 #define MEASURE_MS 10u
@@ -54,8 +55,9 @@ struct memory_gauge {
 	uint64_t group_bytes;
 	struct bell *housekeeper;
 	int files[FILE_COUNT];
-	/* These two hold the last measurement, and are naturally atomic. */
+	/* These three hold the last measurement, and are naturally atomic. */
 	uint64_t used_bytes;
+	uint64_t index_spare_bytes; /* They are not resident, but may become so at any time. */
 	uint64_t serial;
 	/* The rest is the housekeeper's own. */
 	uint64_t loan_bytes;
@@ -168,6 +170,7 @@ static uint64_t measure(struct memory_gauge *gauge)
 
 static int64_t room_beside(const struct memory_gauge *gauge, uint64_t used)
 {
+	used += __atomic_load_n(&gauge->index_spare_bytes, __ATOMIC_RELAXED);
 	return (int64_t)(gauge->limit_bytes - gauge->margin_bytes / 2) - (int64_t)used;
 }
 
@@ -227,6 +230,8 @@ bool memory_gauge_settle(struct memory_gauge *gauge, struct item_memory *memory,
 	const uint64_t used = measure(gauge), before = gauge->loan_bytes;
 	const uint64_t needed = needed_loan(gauge, memory, used, covered_bytes);
 
+	__atomic_store_n(&gauge->index_spare_bytes, item_memory_index_spare(memory)->bytes,
+			 __ATOMIC_RELAXED);
 	gauge->settled_ms = now_ms;
 	gauge->needed_bytes_max = MAX(gauge->needed_bytes_max, needed);
 	if (needed > before) {

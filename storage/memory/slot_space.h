@@ -15,7 +15,6 @@
  */
 #define SLOT_CHUNK_BITS 6u
 #define SLOT_CHUNK_SLOTS (1u << SLOT_CHUNK_BITS)
-#define SLOT_BYTES (sizeof(uint32_t) + sizeof(uint16_t))
 /* Chunks are known by their numbers. This one is never handed out, and has no items. */
 #define SLOT_CHUNK_NONE 0u
 /* To pass so many entries of a directory is as much work as to look at one slot. */

@@ -82,9 +82,10 @@ test_a_full_cluster_upgrades_node_by_node() {
 	upgrade_full_cluster --set data.workers=1
 }
 
-# A restarted node has nothing, and gets all its copies from the others.
+# A restarted node has nothing, and gets all its copies from the others. The last release waits in vain for room
+# at the others when it stops, for as long as cluster.handover_ms allows.
 test_a_full_cluster_without_snapshots_upgrades_node_by_node() {
-	upgrade_full_cluster --set data.workers=1 --set storage.snapshot=none
+	upgrade_full_cluster --set data.workers=1 --set storage.snapshot=none --set cluster.handover_ms=5000
 }
 
 run_tests

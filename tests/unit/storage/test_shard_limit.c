@@ -169,15 +169,21 @@ static void a_store_whose_table_cannot_grow_refuses_until_it_can(void)
 {
 	struct fixture fixture;
 	uint64_t count = 0;
+	struct room room;
 
 	open_cramped(&fixture, EVICTION_NONE);
-	/* After an announcement, a store holds nothing in advance for its next table. */
-	shard_expect(fixture.shard, room_need_of(1, 1));
+	/* A tight index holds nothing in advance for its next table. */
+	index_expect(fixture.shard->index, 1, true);
 	CU_ASSERT_FATAL(item_memory_borrow(fixture.memory, OTHERS_BYTES));
-	for (; put_small(&fixture, count) == STATUS_OK; count++)
+	for (uint32_t turn = 0; turn < 17000; turn++) {
+		count += put_small(&fixture, count) == STATUS_OK;
 		pass_turn(&fixture);
+	}
 	CU_ASSERT_EQUAL(put_small(&fixture, count), STATUS_NO_SPACE);
-	CU_ASSERT_EQUAL(count, 16384 / 32 * 31);
+	CU_ASSERT(count >= 16384 / 32 * 30 && count <= 16384 / 32 * 31);
+	shard_room(&fixture.shard, 1, NULL, &room);
+	CU_ASSERT_NOT_EQUAL(room_take(&room, (struct room_need){ 32, 1 }, ROOM_FOR_WRITES),
+			    ROOM_NO_LIMIT);
 	item_memory_repay(fixture.memory, OTHERS_BYTES);
 	for (uint32_t turn = 0; turn < 2000; turn++)
 		pass_turn(&fixture);

@@ -93,13 +93,15 @@ static uint64_t settle(struct fixture *fixture)
 
 /* ---- growing and shrinking ---- */
 
+/* A small announcement changes nothing about that, as long as the memory suffices. */
 static void tables_grow_one_after_the_other_and_refuse_nothing(void)
 {
 	struct fixture fixture;
 	uint64_t peak = 0, step = 0;
 
-	open_shard(&fixture, 128 * MIB, false, EVICTION_NONE);
+	open_shard(&fixture, 256 * MIB, true, EVICTION_NONE);
 	fill(&fixture, 0, 100000);
+	announce(&fixture, 1000);
 	for (uint64_t key = 100000; key < 1000000; key++) {
 		const uint64_t capacity = index_capacity(fixture.shard->index);
 
@@ -112,7 +114,7 @@ static void tables_grow_one_after_the_other_and_refuse_nothing(void)
 			peak = RTE_MAX(peak, stats_of(&fixture).index_bytes / key);
 	}
 	printf("# the index takes at most %" PRIu64 " bytes for an item\n", peak);
-	CU_ASSERT(peak <= (RTE_CACHE_LINE_SIZE > 64 ? 60 : 40));
+	CU_ASSERT(peak <= INDEX_BYTES_PER_ENTRY_MAX);
 	CU_ASSERT(step <= 11);
 	for (uint64_t key = 0; key < 1000000; key += 7)
 		CU_ASSERT_FATAL(fixture_value_is(fixture_get(&fixture, key), key, 0));
@@ -394,8 +396,13 @@ static void a_backup_gets_a_table_beyond_the_limit(void)
 	item_memory_borrow_anyway(fixture.memory, 32 * MIB);
 	count = fill(&fixture, 0, 100000);
 	CU_ASSERT(count > CAPACITY(14) / 8 * 7 && count < CAPACITY(14));
+	for (uint64_t key = count; key < 20000; key++)
+		fixture_put(&fixture, key, 0);
+	/* Ordinary writes have left some places in each table. */
 	index_allow_overdraft(fixture.shard->index, true);
-	CU_ASSERT_EQUAL(fill(&fixture, count, 30000), 30000);
+	for (uint64_t key = 20000; key < 20100; key++)
+		CU_ASSERT_EQUAL(fixture_put(&fixture, key, 0), STATUS_OK);
+	CU_ASSERT_EQUAL(fill(&fixture, 20100, 40000), 40000);
 	item_memory_repay(fixture.memory, 32 * MIB);
 	fixture_close(&fixture);
 }

@@ -29,7 +29,7 @@ static uint64_t fill(struct fixture *fixture, uint64_t first, uint64_t count_max
 
 static enum room_limit try(struct room room, uint64_t count)
 {
-	return room_take(&room, room_need_of(count, count * ITEM_BYTES), ROOM_FOR_OWNER);
+	return room_take(&room, room_need_of(count, count * ITEM_BYTES), ROOM_FOR_REFILL);
 }
 
 /* The prediction is made after the first 1,000 items, and has to hold to within 8 %. */
@@ -48,7 +48,7 @@ static void expect_limit_of(size_t memory_kb, size_t shared_kb, enum room_limit 
 	shard_room(&fixture.shard, 1, NULL, &room);
 	CU_ASSERT_EQUAL(room_first_limit(&room, ROOM_FOR_OWNER, &bytes), limit);
 	if (is_announced)
-		shard_expect(fixture.shard, room_need_of(1, ITEM_BYTES));
+		shard_expect(fixture.shard, room_need_of(1, shared_kb << 10));
 	count = fill(&fixture, 1000, UINT64_MAX);
 	shard_room(&fixture.shard, 1, NULL, &full);
 	if (is_announced) {

@@ -2,6 +2,7 @@
 /* What the gauge counts, and what it borrows for that. */
 #include <errno.h>
 
+#include "storage/memory/index_spare.h"
 #include "storage/memory/item_memory.h"
 #include "tests/unit/gauge_files.h"
 
@@ -109,6 +110,21 @@ static void the_items_give_way_at_once_and_get_their_memory_back_later(void)
 	gauge_files_close(&files);
 }
 
+static void connections_cannot_take_the_memory_for_the_next_table(void)
+{
+	const struct item_memory_options options = { .limit_bytes = GAUGE_MIB(SHARED_MIB),
+						     .shared_bytes = GAUGE_MIB(SHARED_MIB) };
+	struct item_memory *memory;
+
+	gauge_files_open(&files, 0, NULL);
+	CU_ASSERT_FATAL(item_memory_create(&memory, &options) == 0);
+	item_memory_index_spare(memory)->bytes = GAUGE_MIB(7);
+	settle(memory, 80, 0, 1000);
+	CU_ASSERT_EQUAL(room_mib(), 3);
+	item_memory_destroy(memory);
+	gauge_files_close(&files);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -118,6 +134,7 @@ int main(void)
 		UNIT_TEST(other_processes_of_a_large_group_cost_nothing),
 		UNIT_TEST(a_gauge_needs_the_resident_size),
 		UNIT_TEST(the_items_give_way_at_once_and_get_their_memory_back_later),
+		UNIT_TEST(connections_cannot_take_the_memory_for_the_next_table),
 		{ NULL, NULL },
 	};
 
