@@ -578,3 +578,29 @@ uint32_t partition_scan_next_expired(const struct partition *partition, struct p
 {
 	return collect(partition, scan, now_ms, slot_max, items, item_max);
 }
+
+/* A slot's word tells the table, so the other items are not touched. */
+uint32_t partition_scan_next_in_table(const struct partition *partition,
+				      struct partition_scan *scan, uint32_t name, uint32_t slot_max,
+				      const struct item **items, uint32_t item_max)
+{
+	const uint32_t mask = (2u << partition->tables->name_bits) - 1,
+		       wanted = name << 1 | SLOT_USED;
+	const uint32_t end = scan->next + MIN(slot_max, scan->end - scan->next);
+	uint32_t found[SHARD_BATCH_MAX], count = 0, slot = scan->next;
+
+	assert(item_max <= SHARD_BATCH_MAX);
+	while (slot < end && count < item_max) {
+		const uint32_t *word = partition_slot_at(partition, slot);
+		const uint32_t chunk_end = MIN((slot | (SLOT_CHUNK_SLOTS - 1)) + 1, end);
+
+		for (; slot < chunk_end && count < item_max; slot++, word++) {
+			found[count] = *word;
+			count += (*word & mask) == wanted;
+		}
+	}
+	scan->next = slot;
+	for (uint32_t i = 0; i < count; i++)
+		items[i] = index_locator_item(partition->tables, found[i] >> 1);
+	return count;
+}

@@ -220,7 +220,11 @@ bool partition_drop_close(struct partition *partition, const struct partition_sc
 uint32_t partition_scan_next_expired(const struct partition *partition, struct partition_scan *scan,
 				     uint64_t now_ms, uint32_t slot_max, const struct item **items,
 				     uint32_t item_max);
-/* The items that it leaves out at 'now_ms' do not expire before this time. Pure. */
+/* Like partition_scan_next(), but only for the items whose entries are in the index's table of that name (owner). */
+uint32_t partition_scan_next_in_table(const struct partition *partition, struct partition_scan *scan,
+				      uint32_t name, uint32_t slot_max, const struct item **items,
+				      uint32_t item_max);
+/* The items that partition_scan_next_expired() leaves out at 'now_ms' do not expire before this time. Pure. */
 uint64_t partition_scan_horizon_ms(uint64_t now_ms);
 
 #endif

@@ -60,6 +60,7 @@ struct shard {
 	struct flush_sweep flushes;
 	struct hidden_sweep hidden;
 	struct shard_loan loan;
+	struct slot_walk moves;   /* over the items whose entries move to another table */
 	uint32_t unmoved_inserts; /* since the last move of entries that an insert has made */
 	bool has_timed_versions;  /* see version_first_sequence() */
 	uint64_t now_ms;          /* of the last background slice */

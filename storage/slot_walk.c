@@ -13,15 +13,9 @@ static void enter_next_partition(struct slot_walk *walk)
 	walk->partition_next = (walk->partition_next + 1) % walk->partition_count;
 }
 
-uint32_t slot_walk_step(struct slot_walk *walk, uint32_t slot_max, uint64_t expired_at_ms,
-			struct item **items, uint32_t *item_count)
+/* Passes what has no items, and returns the work done. It is 0 if the walk stands at slots to look at. */
+static uint32_t pass_gap(struct slot_walk *walk, uint32_t slot_max)
 {
-	const struct item **found = (const struct item **)items;
-	uint32_t start, work;
-
-	*item_count = 0;
-	if (walk->partition_count == 0 || slot_max == 0)
-		return 0;
 	if (partition_scan_is_done(&walk->scan)) {
 		enter_next_partition(walk);
 		if (partition_scan_is_done(&walk->scan))
@@ -31,7 +25,19 @@ uint32_t slot_walk_step(struct slot_walk *walk, uint32_t slot_max, uint64_t expi
 		walk->scan.next = walk->scan.end;
 		return 1;
 	}
-	work = partition_scan_skip_holes(walk->partition, &walk->scan, slot_max);
+	return partition_scan_skip_holes(walk->partition, &walk->scan, slot_max);
+}
+
+uint32_t slot_walk_step(struct slot_walk *walk, uint32_t slot_max, uint64_t expired_at_ms,
+			struct item **items, uint32_t *item_count)
+{
+	const struct item **found = (const struct item **)items;
+	uint32_t start, work;
+
+	*item_count = 0;
+	if (walk->partition_count == 0 || slot_max == 0)
+		return 0;
+	work = pass_gap(walk, slot_max);
 	if (work > 0)
 		return work;
 	start = walk->scan.next;
@@ -46,4 +52,16 @@ uint32_t slot_walk_step(struct slot_walk *walk, uint32_t slot_max, uint64_t expi
 	for (uint32_t i = 0; i < *item_count; i++)
 		__builtin_prefetch(items[i], 1);
 	return walk->scan.next - start;
+}
+
+void slot_walk_step_in_table(struct slot_walk *walk, uint32_t slot_max, uint32_t name,
+			     struct item **items, uint32_t *item_count)
+{
+	*item_count = 0;
+	if (walk->partition_count == 0 || pass_gap(walk, slot_max) > 0)
+		return;
+	*item_count = partition_scan_next_in_table(walk->partition, &walk->scan, name, slot_max,
+						   (const struct item **)items, SLOT_WALK_ITEMS);
+	for (uint32_t i = 0; i < *item_count; i++)
+		__builtin_prefetch(items[i], 1);
 }

@@ -292,17 +292,19 @@ static void end_move(struct index *index, struct index_section *section)
 	reclaim_retire(index->reclaim, previous, INDEX_ARGUMENT_GENERATION);
 }
 
-void index_move(struct index *index, const struct index_mover *mover)
+uint32_t index_previous_name(const struct index *index)
+{
+	return index->changed->previous->name;
+}
+
+void index_move(struct index *index, const struct key_digest *digests, struct item *const *items,
+		uint32_t count, const struct index_mover *mover)
 {
 	const struct index_table *previous = index->changed->previous->table;
-	struct key_digest digests[INDEX_MOVE_MAX];
-	struct item *items[INDEX_MOVE_MAX];
-	const uint32_t count =
-		previous->entry_count ? index_table_next(previous, &index->cursor, items, INDEX_MOVE_MAX) : 0;
 
 	for (uint32_t i = 0; i < count; i++) {
-		digests[i] = mover->digest_of(mover->context, items[i]);
 		index_prefetch(index, digests[i], true);
+		index_buckets_prefetch(&previous->buckets, digests[i].low);
 	}
 	for (uint32_t i = 0; i < count; i++)
 		index_move_entry(index, digests[i], items[i], mover);
@@ -315,7 +317,6 @@ void index_reclaimed(struct index *index, void *object, uint32_t argument)
 	struct index_generation *generation = object;
 
 	if (argument == INDEX_ARGUMENT_VIEW) {
-		index->cursor = 0;
 		index_go_to(index, INDEX_MOVING);
 	} else if (argument == INDEX_ARGUMENT_GENERATION) {
 		generation->is_unpublished = true;

@@ -70,7 +70,6 @@ struct index {
 	struct index_stats stats;
 	uint64_t entry_limit;          /* see index_entry_limit(); naturally atomic */
 	struct index_section *changed; /* by the present or the last change */
-	uint32_t cursor;               /* of the move, in the previous table */
 	struct index_section *full;    /* It has refused a key, and has not changed since. */
 	bool may_overdraw;
 	uint64_t expected; /* announced entries of each section */

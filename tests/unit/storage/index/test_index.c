@@ -160,24 +160,37 @@ static void keep_house(struct fixture *fixture)
 	}
 }
 
-static struct key_digest digest_of(void *context, const struct item *item)
+static struct key_digest digest_of(const struct fixture *fixture, const struct item *item)
 {
-	const struct fixture *fixture = context;
 	struct key_digest digest = key_digest(&fixture->secret, item->bytes, item->key_size);
 
 	digest.low = fixture->forged[(const uint8_t(*)[64])item - fixture->blocks] ?: digest.low;
 	return digest;
 }
 
-static void note_moved(void *context, const struct item *item, uint32_t locator)
+/* Whether the item has an entry in the previous table. A shard knows that from the item's locator. */
+static bool is_in_previous(const struct fixture *fixture, const struct item *item)
 {
-	check_locator(((struct fixture *)context)->index, item, locator);
+	const struct index_table *previous =
+		index_tables(fixture->index)->by_name[index_previous_name(fixture->index)];
+	const struct key_digest digest = digest_of(fixture, item);
+
+	return index_table_find(previous, digest.low) == item ||
+	       index_table_find(previous, digest.high) == item;
 }
 
-static void move_some(struct fixture *fixture, uint32_t calls)
+/* Moves so many entries at most. */
+static void move_some(struct fixture *fixture, uint32_t count)
 {
-	for (uint32_t i = 0; i < calls && index_is_moving(fixture->index); i++)
-		index_move(fixture->index, &(struct index_mover){ digest_of, note_moved, fixture });
+	for (uint32_t i = ITEM_MAX; i-- > 0 && count > 0 && index_is_moving(fixture->index);) {
+		struct item *item = item_of(fixture, i);
+		const struct key_digest digest = digest_of(fixture, item);
+		const bool is_moved = item->key_size > 0 && is_in_previous(fixture, item);
+
+		index_move(fixture->index, &digest, &item, is_moved,
+			   &(struct index_mover){ check_locator, fixture->index });
+		count -= is_moved;
+	}
 }
 
 static void move_all(struct fixture *fixture)
@@ -236,7 +249,7 @@ static void growth_goes_step_by_step(void)
 	CU_ASSERT_EQUAL(missing(&fixture, count), 0);
 	pass_grace(&fixture);
 	CU_ASSERT(index_is_moving(fixture.index));
-	move_some(&fixture, 10);
+	move_some(&fixture, 300);
 	CU_ASSERT(index_is_moving(fixture.index));
 	CU_ASSERT_EQUAL(missing(&fixture, count), 0);
 	move_all(&fixture);
@@ -310,7 +323,7 @@ static void writes_during_growth_are_seen(void)
 		keep_house(&fixture);
 	}
 	pass_grace(&fixture);
-	move_some(&fixture, 10);
+	move_some(&fixture, 300);
 	CU_ASSERT(stats_of(&fixture).is_growing);
 	for (uint32_t i = 0; i < count; i += 5) { /* some in each table */
 		key = key_of(&fixture, i);
@@ -577,8 +590,8 @@ static void keys_that_a_table_cannot_tell_apart_are_both_stored(void)
 		keep_house(&fixture);
 	}
 	pass_grace(&fixture);
-	for (uint32_t i = 0; i < 100; i++) {
-		move_some(&fixture, 1);
+	for (uint32_t i = 0; i < 4; i++) {
+		move_some(&fixture, i < 3 ? 1 : ITEM_MAX);
 		for (uint32_t j = 0; j < 3; j++)
 			CU_ASSERT_PTR_EQUAL(look_up(&fixture, &keys[j]), item_of(&fixture, 10000 + j));
 	}

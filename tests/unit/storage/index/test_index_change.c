@@ -176,7 +176,7 @@ static void a_move_gives_way_to_requests_and_ends_in_its_share_of_the_time(void)
 	begin_move(&fixture, 8000);
 	shard_background(fixture.shard, fixture.now_ms, 16);
 	CU_ASSERT_EQUAL(stats_of(&fixture).index_moved, 0);
-	for (uint32_t n = 0; n < 20 && shard_is_behind(fixture.shard); n++)
+	for (uint32_t n = 0; n < 30 && shard_is_behind(fixture.shard); n++)
 		shard_catch_up(fixture.shard);
 	CU_ASSERT_FALSE(stats_of(&fixture).is_growing);
 	fixture_close(&fixture);
