@@ -7,6 +7,7 @@
 #include "controlplane/admin/cluster_json.h"
 #include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/migration/copies/manager_state.h"
+#include "controlplane/migration/move/move_state.h"
 #include "controlplane/placement/contract.h"
 #include "dataplane/replication/replication_state.h"
 #include "dataplane/wire/wire_partition.h"
@@ -308,6 +309,7 @@ QUIET_SCENE(after_a_move_with_one_copy_any_worker_still_answers_reads, THREE_NOD
 
 QUIET_SCENE(a_move_asked_for_by_an_outdated_map_follows_the_new_owner, THREE_NODES)
 {
+	struct move_target *target;
 	uint64_t refused;
 
 	fill(sim);
@@ -320,7 +322,12 @@ QUIET_SCENE(a_move_asked_for_by_an_outdated_map_follows_the_new_owner, THREE_NOD
 	CU_ASSERT_EQUAL(view_at(sim, 2).peer, sim_node_id(0));
 	run_ms(sim, 5);
 	CU_ASSERT_EQUAL(counter_at(sim, 0, "migration_refused_owner"), refused + 1);
+	/* What the former source has sent must not hide the progress of the new one. */
+	target = &migrator_at(sim, 2)->manager->replica[P].move->target;
+	target->bytes_ahead = UINT64_MAX;
 	sim_mend(sim);
+	RUN_UNTIL(sim, WAIT_MS_MAX, target->source.id != sim_node_id(0));
+	CU_ASSERT(target->bytes_ahead < UINT64_MAX);
 	run_to_rest(sim);
 	expect_owner(sim, 2, 3);
 	CU_ASSERT_EQUAL(last_at(sim, 2).peer, sim_node_id(1));

@@ -35,8 +35,8 @@ struct move_target {
 	uint64_t advanced_ms;
 	enum migration_target_state seen_phase;
 	uint64_t seen_bytes;
-	uint64_t
-		bytes_ahead; /* The source had sent so much when this move last waited for its turn. */
+	/* The source had sent so much when this move last waited for its turn. */
+	uint64_t bytes_ahead;
 };
 
 /* Only hand_over_swap.c writes it. */

@@ -247,8 +247,10 @@ static void follow_owner(const struct replica_manager *manager, struct replica *
 
 	if (owner && owner->node.id != gossip_self(manager->gossip)->id &&
 	    owner->node.id != target->source.id && target->phase == TARGET_PREPARING &&
-	    target->obstacle == MIGRATION_NO_REASON)
+	    target->obstacle == MIGRATION_NO_REASON) {
 		target->source = member_instance(owner);
+		target->bytes_ahead = 0;
+	}
 }
 
 /* Returns why this node cannot get the partition, or MIGRATION_NO_REASON if it may yet. */
