@@ -115,8 +115,8 @@ static const struct finding_kind {
 	  "Start the nodes of `cluster.join`, and allow TCP and UDP to their port. A new "
 	  "cluster needs `cluster.expect` or `cluster.bootstrap`." },
 	{ "large_reserve", "advice",
-	  "This node reserves over a third of `node.memory_max` for buffers. A cache on plain "
-	  "pages reserves none. This appears only on a terminal or with `--wide`.",
+	  "This node reserves over a third of `node.memory_max` for buffers. A cache that cannot "
+	  "get huge pages reserves none.",
 	  "Lower the option that the text names, or give the node more memory." },
 	{ "large_tag", "advice", "The keys of one hash tag take much of a node's memory.",
 	  "Give them many different tags, or none." },
@@ -185,8 +185,7 @@ static const struct finding_kind {
 	{ "ports_unknown", "notice", "A member has not told of its ports and certificates.",
 	  "See that it runs, or try a longer `--timeout`." },
 	{ "rate_ordered", "advice",
-	  "A command has limited a member's copies, and its options do not have that limit. This "
-	  "appears only on a terminal or with `--wide`.",
+	  "A command has limited a member's copies, and its options do not have that limit.",
 	  "Give `godwitctl migrations total-rate` or `rate` the option's value at that member, "
 	  "usually `none`." },
 	{ "rebalancing", "problem", "Partitions are moving, or wait for their turn.",

@@ -119,10 +119,11 @@ test_the_check_names_a_node_that_is_too_small_for_any_partition() {
 	start_d
 	wait_until 30 is_said_to_stay_empty
 	await_check 30 a
+	expect_equal "advice in a pipe" "$(ctl a cluster check | grep -c 'no copy of any')" 0
 }
 
 is_said_to_stay_empty() {
-	ctl a cluster check | grep -q 'd has no copy of any partition'
+	ctl a --wide cluster check | grep -q 'd has no copy of any partition'
 }
 
 run_tests

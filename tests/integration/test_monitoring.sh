@@ -37,7 +37,7 @@ test_keys_and_paths_cannot_steer_a_terminal_or_a_log() {
 }
 
 is_advised_to_grow() {
-	ctl a cluster check --strict >"$WORK/output" 2>&1 && grep -q 'all workers of n1 are saturated: add a node' "$WORK/output"
+	ctl a --wide cluster check --strict >"$WORK/output" 2>&1 && grep -q 'all workers of n1 are saturated: add a node' "$WORK/output"
 }
 
 # The node may use only one CPU, so another worker would not help. The worker polls, and so uses all of that CPU even without requests.

@@ -12,9 +12,9 @@
 
 PRODUCTION_MODE=cache
 
-# check_says NODE REGEX
+# check_says NODE REGEX [OPTION...]
 check_says() {
-	[[ $(ctl "$1" cluster check --strict 2>&1 | tr -s ' \n' ' ') =~ $2 ]]
+	[[ $(ctl "$1" "${@:3}" cluster check --strict 2>&1 | tr -s ' \n' ' ') =~ $2 ]]
 }
 
 # serves_all NODE
@@ -131,7 +131,7 @@ test_caches_that_share_the_file_or_lack_its_folder_pass_the_check() {
 			--set cluster.join=127.0.0.1:7800,127.0.0.2:7800,127.0.0.3:7800 --set cluster.expect=3
 	done
 	wait_until 40 ctl a cluster check --strict >/dev/null 2>&1
-	wait_until 10 check_says a 'n[23] cannot use its cluster.votes_file'
+	wait_until 10 check_says a 'n[23] cannot use its cluster.votes_file' --wide
 	logged a/2 'cannot use the file for its votes.*another process has it' || fail "n2 does not warn"
 	logged a/3 'cannot use the file for its votes.*No such file' || fail "n3 does not warn"
 }

@@ -97,8 +97,9 @@ static bool awaits_only_members(const json_t *cluster)
 
 static void advise(json_t *advice, const json_t *node, const char *kind, const char *text)
 {
-	json_array_append_new(advice, json_pack("{ss so*}", "kind", kind, "text",
-						json_sprintf("%s: %s", json_text_at(node, "name"), text)));
+	json_array_append_new(advice,
+			      json_pack("{ss so*}", "kind", kind, "text",
+					json_sprintf("%s: %s", json_text_at(node, "name"), text)));
 }
 
 /* Only a client knows which CAs it trusts, so nodes cannot judge this. If no certificate is trusted,
@@ -143,7 +144,9 @@ static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detaile
 {
 	json_t *advice = json_object_get(cluster, "advice");
 	/* A strict check does not pass what it could not look at. */
-	json_t *doubts = is_strict ? json_object_get(cluster, "problems") : is_detailed ? advice : NULL;
+	json_t *doubts = is_strict     ? json_object_get(cluster, "problems")
+			 : is_detailed ? advice
+				       : NULL;
 	json_t *own = NULL, *all = NULL, *node, *finding;
 	size_t i, k;
 	bool has_bad_file = false, needs_all;
@@ -161,10 +164,10 @@ static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detaile
 	if (needs_all)
 		admin_get_quietly(ctl, "/v1/security", &all);
 	if (doubts && needs_all && !all)
-		json_array_append_new(
-			doubts, json_pack("{ss ss}", "kind", "ports_unknown", "text",
-					  "the nodes' ports and certificates are not known: "
-					  "try again with a longer --timeout"));
+		json_array_append_new(doubts,
+				      json_pack("{ss ss}", "kind", "ports_unknown", "text",
+						"the nodes' ports and certificates are not known: "
+						"try again with a longer --timeout"));
 	json_array_foreach(json_value_at(all, "nodes"), i, node)
 	{
 		if (doubts && json_is_string(json_object_get(node, "error")))
@@ -209,6 +212,30 @@ static void advise_on_tags(struct ctl *ctl, json_t *cluster)
 	json_decref(all);
 }
 
+/* Keeps only those kinds of a node's advice that release 0.6.0 has printed into a pipe. The list
+ * never grows, so that an upgrade does not change what scripts read.
+ */
+static void keep_advice_for_scripts(json_t *advice, bool is_strict)
+{
+	static const char *const kinds[] = { "balance_differs",  "clock_jumped",
+					     "commands_refused", "endpoint_loopback",
+					     "endpoint_shared",  "few_partitions",
+					     "few_workers",      "fills_first",
+					     "hot_key",          "limit_reached",
+					     "settings_differ",  "tag_transactions",
+					     "unsealed",         NULL };
+
+	for (size_t i = json_array_size(advice); i-- > 0;) {
+		const char *kind = json_text_at(json_array_get(advice, i), "kind");
+		bool is_kept = is_strict && strcmp(kind, "flapping") == 0;
+
+		for (const char *const *kept = kinds; *kept; kept++)
+			is_kept |= strcmp(kind, *kept) == 0;
+		if (!is_kept)
+			json_array_remove(advice, i);
+	}
+}
+
 static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 {
 	bool is_loss_accepted = command_take_word(&argc, argv, "--accept-data-loss");
@@ -224,14 +251,10 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 		code = get_settled(ctl, awaits_only_members, &cluster);
 	if (code != CTL_OK)
 		return code;
+	if (!is_detailed)
+		keep_advice_for_scripts(json_object_get(cluster, "advice"), is_strict);
 	advise_on_security(ctl, cluster, is_detailed, is_strict);
 	advise_on_tags(ctl, cluster);
-	if (!is_detailed && !is_strict)
-		drop_problems(json_object_get(cluster, "advice"), "flapping");
-	if (!is_detailed) {
-		drop_problems(json_object_get(cluster, "advice"), "rate_ordered");
-		drop_problems(json_object_get(cluster, "advice"), "large_reserve");
-	}
 	if (is_loss_accepted)
 		drop_problems(json_object_get(cluster, "problems"), "items_lost");
 	if (is_mix_accepted) {

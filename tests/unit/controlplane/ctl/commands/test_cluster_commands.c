@@ -151,6 +151,25 @@ static void check_tells_the_margin_only_when_asked(void)
 	ctl_run_fini(&run);
 }
 
+static void check_keeps_new_kinds_of_advice_out_of_a_pipe(void)
+{
+	static const struct fake_step advised[] = {
+		{ .request = "GET /v1/cluster",
+		  .status = 200,
+		  .reply = "{\"problems\": [], \"advice\": [{\"kind\": \"stays_empty\", \"text\": "
+			   "\"newer\"}, {\"kind\": \"unsealed\", \"text\": \"older\"}]}" },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, advised, CTL_WORDS("cluster", "check"));
+	CU_ASSERT(strstr(run.out, "older") && !strstr(run.out, "newer"));
+	ctl_run_fini(&run);
+	ctl_run_steps(&run, advised, CTL_WORDS("cluster", "check", "--wide"));
+	CU_ASSERT(strstr(run.out, "older") && strstr(run.out, "newer"));
+	ctl_run_fini(&run);
+}
+
 static void check_waits_shortly_for_a_member_that_has_just_joined(void)
 {
 	static const char fenced[] =
@@ -773,6 +792,7 @@ int main(void)
 		UNIT_TEST(remove_and_reload_keys_send_what_they_say),
 		UNIT_TEST(a_claim_is_sent_only_by_someone_who_accepts_the_loss),
 		UNIT_TEST(check_tells_the_margin_only_when_asked),
+		UNIT_TEST(check_keeps_new_kinds_of_advice_out_of_a_pipe),
 		UNIT_TEST(check_waits_shortly_for_a_member_that_has_just_joined),
 		UNIT_TEST(a_claim_returns_when_the_partition_is_served),
 		UNIT_TEST(a_claim_waits_as_long_as_the_node_says),
