@@ -21,6 +21,10 @@
 #define STALE_LOOKS_MAX 4u
 #define SHORT_MS_MAX 1000u
 #define OVER_STALLED_MS 20u
+/* A connection takes about so much of the heap beside its buffers, most of it for TLS. */
+#define CONNECTION_HEAP_SIZE 32768u
+/* The gauge hears when the connections have freed so much. */
+#define FREED_SIZE_MIN (1u << 20)
 
 static void take_reading(struct front *front, struct memory_reading reading)
 {
@@ -42,12 +46,28 @@ static void take_reading(struct front *front, struct memory_reading reading)
 		pressure->missing_size = (uint64_t)-reading.room_bytes;
 }
 
+static void note_freeing(struct front *front)
+{
+	struct front_pressure *pressure = &front->pressure;
+	const uint64_t size = front->held_size + front->host.large_size +
+			      (uint64_t)front->connection_count * CONNECTION_HEAP_SIZE;
+
+	if (size + FREED_SIZE_MIN <= pressure->heap_size_max) {
+		memory_gauge_note_freed(front->node->gauge);
+		pressure->heap_size_max = 0;
+	}
+	pressure->heap_size_max = RTE_MAX(pressure->heap_size_max, size);
+}
+
 void front_pressure_look(struct front *front)
 {
 	struct front_pressure *pressure = &front->pressure;
 	struct memory_reading reading;
 
-	if (!front->node->gauge || (!pressure->has_worked && !pressure->is_short))
+	if (!front->node->gauge)
+		return;
+	note_freeing(front);
+	if (!pressure->has_worked && !pressure->is_short)
 		return;
 	pressure->has_worked = false;
 	reading = memory_gauge_ask(front->node->gauge);

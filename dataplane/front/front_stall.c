@@ -218,7 +218,8 @@ static uint64_t waiting_size_of(const struct connection *connection)
 	uint32_t sizes[SK_MEMINFO_VARS] = { 0 };
 	socklen_t size = sizeof(sizes);
 
-	if (connection->is_writable && !connection->is_readable)
+	/* An idle socket cannot fill, so the kernel is asked about it only once. */
+	if (connection->holds_little && !connection->is_readable)
 		return 0;
 	getsockopt(connection->fd, SOL_SOCKET, SO_MEMINFO, sizes, &size);
 	/* TCP has its unsent bytes in the first of the last two, and a Unix socket in the second. */
@@ -239,7 +240,8 @@ void front_stall_free_sockets(struct front *front)
 		const uint64_t size = waiting_size_of(connection);
 
 		younger = connection->younger;
-		if (size < WAITING_SIZE_MIN)
+		connection->holds_little = size < WAITING_SIZE_MIN;
+		if (connection->holds_little)
 			continue;
 		freed += size;
 		front_connection_kick(front, connection,

@@ -68,6 +68,8 @@ struct connection {
 	 * those of other connections.
 	 */
 	bool sends_much;
+	/* Since 'active_ms', front_stall.c has found little memory in the socket. */
+	bool holds_little;
 	/* The client has sent or read so many bytes since 'progress_ms'. */
 	uint32_t moved_size;
 	/* This is the connection's TLS stream, or NULL without TLS. */
@@ -135,6 +137,10 @@ struct front_pressure {
 	/* The node must free so many bytes, by closing connections that have stalled for so long. */
 	uint64_t missing_size;
 	uint32_t stalled_ms;
+	/* The connections have taken about so much of the heap at most, since the gauge last heard
+	 * that they had freed some.
+	 */
+	uint64_t heap_size_max;
 };
 
 struct front {

@@ -22,8 +22,10 @@
 #define REPAY_MS 1000u
 /* The items keep an eighth of what they share with the buffers. */
 #define ITEMS_SHARE_MIN 8u
-/* The heap keeps what connections have freed. It is trimmed at this interval while the loan exceeds
- * its smallest size by TRIM_SIZE, and at each repayment while memory is short.
+/* Eviction and the closing of stalled connections end a shortage within this time, if they can. */
+#define SHORT_MS_MAX 10000u
+/* The heap keeps what connections have freed. It is then trimmed: at this interval while the loan
+ * exceeds its smallest size by TRIM_SIZE, and at the next repayment while memory is short.
  */
 #define TRIM_MS 5000u
 #define TRIM_SIZE ((uint64_t)8 << 20)
@@ -55,15 +57,19 @@ struct memory_gauge {
 	uint64_t group_bytes;
 	struct bell *housekeeper;
 	int files[FILE_COUNT];
-	/* These three hold the last measurement, and are naturally atomic. */
+	/* These are naturally atomic. The first three hold the last measurement. */
 	uint64_t used_bytes;
 	uint64_t index_spare_bytes; /* They are not resident, but may become so at any time. */
 	uint64_t serial;
+	uint64_t excused_bytes; /* Readings leave out so much of the group's memory. */
+	bool is_exhausted;
+	bool has_freed;
 	/* The rest is the housekeeper's own. */
 	uint64_t loan_bytes;
 	uint64_t loan_bytes_min;
 	uint64_t needed_bytes_max;
 	uint64_t settled_ms;
+	uint64_t ample_ms;
 	uint64_t repaid_ms;
 	uint64_t trimmed_ms;
 };
@@ -152,20 +158,19 @@ static uint64_t read_resident(const struct memory_gauge *gauge)
 }
 
 /* Returns the resident bytes. If the group is nearer to its limit than the process is, the result
- * is as near to the limit of the process.
+ * is as near to the limit of the process. Readings get it without the group's excused bytes.
  */
 static uint64_t measure(struct memory_gauge *gauge)
 {
-	uint64_t used = read_resident(gauge);
+	const uint64_t resident = read_resident(gauge);
+	const uint64_t excused = __atomic_load_n(&gauge->excused_bytes, __ATOMIC_RELAXED);
+	uint64_t charged = gauge->group_bytes ? read_group(gauge) + gauge->limit_bytes : 0;
 
-	if (gauge->group_bytes) {
-		const uint64_t charged = read_group(gauge) + gauge->limit_bytes;
-
-		used = MAX(used, charged - MIN(charged, gauge->group_bytes));
-	}
-	__atomic_store_n(&gauge->used_bytes, used, __ATOMIC_RELAXED);
+	charged -= MIN(charged, gauge->group_bytes);
+	__atomic_store_n(&gauge->used_bytes, MAX(resident, charged - MIN(charged, excused)),
+			 __ATOMIC_RELAXED);
 	__atomic_add_fetch(&gauge->serial, 1, __ATOMIC_RELEASE);
-	return used;
+	return MAX(resident, charged);
 }
 
 static int64_t room_beside(const struct memory_gauge *gauge, uint64_t used)
@@ -188,6 +193,35 @@ struct memory_reading memory_gauge_measure(struct memory_gauge *gauge)
 {
 	measure(gauge);
 	return memory_gauge_ask(gauge);
+}
+
+/* ---- a shortage that lasts ---- */
+
+/* If a shortage lasts although the process is well within its own limit, other processes cause it,
+ * and no delay of clients would end it. Readings then leave out so much that half of the margin is
+ * free, until the group has room again. The loan stays, so that the group does not grow further.
+ */
+static void watch_shortage(struct memory_gauge *gauge, uint64_t used, uint64_t now_ms)
+{
+	const int64_t room = room_beside(gauge, used);
+
+	if (room >= 0) {
+		__atomic_store_n(&gauge->excused_bytes, 0, __ATOMIC_RELAXED);
+		__atomic_store_n(&gauge->is_exhausted, false, __ATOMIC_RELAXED);
+	}
+	if (room_beside(gauge, __atomic_load_n(&gauge->used_bytes, __ATOMIC_RELAXED)) >= 0)
+		gauge->ample_ms = now_ms;
+	if (room >= 0 || now_ms < gauge->ample_ms + SHORT_MS_MAX)
+		return;
+	__atomic_store_n(&gauge->is_exhausted, true, __ATOMIC_RELAXED);
+	if (room_beside(gauge, read_resident(gauge)) >= 0)
+		__atomic_store_n(&gauge->excused_bytes, gauge->margin_bytes / 2 + (uint64_t)-room,
+				 __ATOMIC_RELAXED);
+}
+
+bool memory_gauge_is_exhausted(const struct memory_gauge *gauge)
+{
+	return __atomic_load_n(&gauge->is_exhausted, __ATOMIC_RELAXED);
 }
 
 /* ---- the loan ---- */
@@ -214,11 +248,19 @@ static uint64_t needed_loan(const struct memory_gauge *gauge, const struct item_
 		   available - available / ITEMS_SHARE_MIN);
 }
 
+void memory_gauge_note_freed(struct memory_gauge *gauge)
+{
+	__atomic_store_n(&gauge->has_freed, true, __ATOMIC_RELAXED);
+}
+
 static void trim_heap(struct memory_gauge *gauge, bool is_short, uint64_t now_ms)
 {
 	gauge->loan_bytes_min = MIN(gauge->loan_bytes_min, gauge->loan_bytes);
 	if (!is_short && (now_ms < gauge->trimmed_ms + TRIM_MS ||
 			  gauge->loan_bytes < gauge->loan_bytes_min + TRIM_SIZE))
+		return;
+	/* Trimming holds locks that the workers need. */
+	if (!__atomic_exchange_n(&gauge->has_freed, false, __ATOMIC_RELAXED))
 		return;
 	malloc_trim(0);
 	gauge->trimmed_ms = now_ms;
@@ -233,6 +275,7 @@ bool memory_gauge_settle(struct memory_gauge *gauge, struct item_memory *memory,
 	__atomic_store_n(&gauge->index_spare_bytes, item_memory_index_spare(memory)->bytes,
 			 __ATOMIC_RELAXED);
 	gauge->settled_ms = now_ms;
+	watch_shortage(gauge, used, now_ms);
 	gauge->needed_bytes_max = MAX(gauge->needed_bytes_max, needed);
 	if (needed > before) {
 		item_memory_borrow_anyway(memory, needed - before);

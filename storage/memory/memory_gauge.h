@@ -60,6 +60,12 @@ struct memory_reading memory_gauge_ask(struct memory_gauge *gauge);
 /* Does the same, but measures first, which takes up to four system calls. */
 struct memory_reading memory_gauge_measure(struct memory_gauge *gauge);
 
+/* Says that connections have freed memory, which the heap may then give back to the kernel. */
+void memory_gauge_note_freed(struct memory_gauge *gauge);
+
+/* Whether memory has been short for so long that only an operator can help. */
+bool memory_gauge_is_exhausted(const struct memory_gauge *gauge);
+
 /* Whether it is time for memory_gauge_settle() (housekeeper). */
 bool memory_gauge_is_due(const struct memory_gauge *gauge, uint64_t now_ms);
 

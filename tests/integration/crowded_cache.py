@@ -2,7 +2,8 @@
 """Loads the caches of test_crowded_cache.sh, and watches their control groups.
 
     crowded_cache.py fill FOLDER HOST MIB VALUE-SIZE    writes so much to keys that the host owns; FOLDER is that of 'godwitctl init'
-    crowded_cache.py burst FOLDER HOST COUNT            connects so many clients, which then all send pipelines and read nothing
+    crowded_cache.py burst FOLDER HOST COUNT SIZE GETS  connects so many clients, which then all ask so often for a value and read nothing
+    crowded_cache.py hog FOLDER HOST MIB                takes so much memory at 50 MiB/s, reads from the host, and ends with it
     crowded_cache.py watch FILE GROUP...                keeps in FILE the most MiB that a group could not have reclaimed
 
 Version 1 of control groups counts sockets apart, and does not enforce their sum with the rest. So the watcher adds them.
@@ -48,22 +49,33 @@ def is_served(folder: str, host: str, tls: ssl.SSLContext) -> bool:
         return False
 
 
-def burst(folder: str, host: str, count: str) -> None:
+def burst(folder: str, host: str, count: str, value_size: str, gets: str) -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     tls = ssl.create_default_context(cafile=f"{folder}/ca.pem")
     with ThreadPoolExecutor(16) as pool:
         crowd = list(pool.map(lambda _: log_in(folder, f"{host}:6380", tls), range(int(count))))
-    assert crowd[0].ask("SET", "page", b"p" * 1000) == OK
+    assert crowd[0].ask("SET", "page", b"p" * int(value_size)) == OK
     for link in crowd:
         link.socket.setblocking(False)
         with contextlib.suppress(OSError):
-            link.socket.send(b"GET page\r\n" * 10_000)
+            link.socket.send(b"GET page\r\n" * int(gets))
     began = time.monotonic()
     while not is_served(folder, host, tls):
         assert time.monotonic() < began + 60, "no new client is served"
         time.sleep(0.1)
     print(f"a new client was served after {time.monotonic() - began:.1f} s")
     time.sleep(2)
+
+
+def hog(folder: str, host: str, mib: str) -> None:
+    link = log_in(folder, f"{host}:6380", ssl.create_default_context(cafile=f"{folder}/ca.pem"))
+    kept = []
+    for _ in range(int(mib)):
+        kept.append(b"h" * (1 << 20))
+        link.ask("GET", "nothing")
+        time.sleep(0.02)
+    print("taken", flush=True)
+    link.socket.recv(1)
 
 
 def charged_bytes(group: pathlib.Path) -> int:
@@ -86,5 +98,5 @@ def watch(result: str, *groups: str) -> None:
 
 
 if __name__ == "__main__":
-    COMMANDS: dict[str, Callable[..., None]] = {"fill": fill, "burst": burst, "watch": watch}
+    COMMANDS: dict[str, Callable[..., None]] = {"fill": fill, "burst": burst, "hog": hog, "watch": watch}
     COMMANDS[sys.argv[1]](*sys.argv[2:])

@@ -87,10 +87,16 @@ crowd() {
 	done
 }
 
-# burst COUNT
+# burst COUNT [VALUE-SIZE GETS]
 burst() {
-	in_net hub python3 -B "$HELPER" burst "$WORK/secrets" 10.77.0.1 "$1" >"$WORK/output" 2>&1 || fail "burst $1"
+	in_net hub python3 -B "$HELPER" burst "$WORK/secrets" 10.77.0.1 "$1" "${2:-1000}" "${3:-10000}" >"$WORK/output" 2>&1 || fail "burst $1"
 	echo "# burst $1: peak $(cat "$WORK/peak") MiB, data $(data_mib) MiB, $(cat "$WORK/output")"
+}
+
+# hog MIB: another process takes so much memory in the group of the node a.
+hog() {
+	(echo $BASHPID >"$GROUP/a/cgroup.procs" && in_net hub python3 -B "$HELPER" hog "$WORK/secrets" 10.77.0.1 "$1" >"$WORK/hog" 2>&1) &
+	wait_until 30 grep -qs taken "$WORK/hog"
 }
 
 # expect_no_kill NODE...
@@ -123,6 +129,39 @@ test_a_cache_survives_a_burst_and_gets_its_memory_back() {
 	burst 600
 	expect_no_kill a
 	wait_until 20 has_room_for 140
+}
+
+# Each reply fits into the node's socket, and stays there because the clients' windows are small.
+test_a_cache_survives_clients_that_leave_one_reply_unread() {
+	lone_cache 256 1
+	fill 220 4000 a
+	in_net hub sysctl -qw net.ipv4.tcp_rmem='4096 4096 4096'
+	burst 3000 60000 1
+	expect_no_kill a
+	expect_at_most "closed connections" 1 "$(metric resp_slow_kicks_total)"
+}
+
+# The node asks the owners of its replicas in its answers to their heartbeats.
+test_owners_evict_for_a_backup_while_nobody_writes() {
+	local node
+	caches_prepare 256 --set data.workers=1
+	for node in a b c; do
+		cache_launch $node
+	done
+	await_check 60 a b c
+	fill 100 4000 a b c
+	hog 140
+	burst 1
+	expect_at_most "MiB of data, of which replicas were over 60" "$(data_mib)" 50
+	expect_no_kill a b c
+}
+
+test_a_cache_serves_new_clients_beside_a_process_that_fills_its_group() {
+	lone_cache 256 1
+	hog $((228 - $(cat "$WORK/peak")))
+	wait_until 20 logged a 'stays short.*move other processes'
+	burst 1
+	expect_no_kill a
 }
 
 test_a_cache_with_eight_workers_survives_all_careless_clients() {

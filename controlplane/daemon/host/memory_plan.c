@@ -146,11 +146,15 @@ static uint64_t group_limit(const struct host *host)
 struct memory_gauge_options memory_plan_gauge(const struct options *options,
 					      const struct host *host)
 {
+	/* A group that is much larger than the node is there for other processes too. */
+	const uint64_t group =
+		options->node_memory_max > group_limit(host) / 2 ? group_limit(host) : 0;
+
 	if (!options->node_memory_max || !measures_buffers(options))
 		return (struct memory_gauge_options){ 0 };
 	return (struct memory_gauge_options){ .limit_bytes = options->node_memory_max,
 					      .margin_bytes = margin_of(options),
-					      .group_bytes = group_limit(host) };
+					      .group_bytes = group };
 }
 
 /* Returns the part of the limit that buffers must be able to get. A cache can delay connections,

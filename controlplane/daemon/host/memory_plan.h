@@ -21,8 +21,8 @@ bool memory_plan_needs_huge_pages(const struct options *options);
 void memory_plan_choose_limit(struct options *options, const struct host *host);
 
 /* Returns what is kept for the program and its buffers. Items and the index share the rest of the
- * limit, which is set. A cache on plain pages keeps only a margin and what an idle node needs. Its
- * items give way when it measures more. Pure.
+ * limit, which is set. A cache that cannot get huge pages keeps only a margin and what an idle node
+ * needs. Its items give way when it measures more. Pure.
  */
 uint64_t memory_plan_reserve(const struct options *options);
 

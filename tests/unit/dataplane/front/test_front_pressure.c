@@ -126,6 +126,29 @@ static void beyond_the_limit_as_many_are_closed_as_are_needed(void)
 	close_gauged_front();
 }
 
+/* The reply fits into the socket, which therefore still counts as writable. */
+static void a_client_that_leaves_one_reply_unread_is_reset(void)
+{
+	struct linger linger = { 0 };
+	int client, copy;
+
+	open_gauged_front();
+	client = connect_saying(&resp_dialect, "", 0);
+	copy = dup(front->open.oldest->fd);
+	take_turns(100);
+	use_mib(OVER_MIB);
+	CU_ASSERT(front->open.oldest && front->open.oldest->holds_little);
+	CU_ASSERT_EQUAL(write(client, "GET page\r\n", 10), 10);
+	take_turns(5);
+	CU_ASSERT(front->open.oldest && front->open.oldest->is_writable);
+	take_turns(100);
+	CU_ASSERT_PTR_NULL(front->open.oldest);
+	getsockopt(copy, SOL_SOCKET, SO_LINGER, &linger, &(socklen_t){ sizeof(linger) });
+	CU_ASSERT(linger.l_onoff);
+	close(copy);
+	close_gauged_front();
+}
+
 static void an_idle_front_asks_for_no_measurement(void)
 {
 	uint64_t serial;
@@ -146,6 +169,7 @@ int main(void)
 		UNIT_TEST(clients_are_served_slowly_while_memory_is_short),
 		UNIT_TEST(a_lasting_shortage_closes_stalled_clients_only),
 		UNIT_TEST(beyond_the_limit_as_many_are_closed_as_are_needed),
+		UNIT_TEST(a_client_that_leaves_one_reply_unread_is_reset),
 		UNIT_TEST(an_idle_front_asks_for_no_measurement),
 		{ NULL, NULL },
 	};

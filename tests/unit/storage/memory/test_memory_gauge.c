@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What the gauge counts, and what it borrows for that. */
 #include <errno.h>
+#include <malloc.h>
 
 #include "storage/memory/index_spare.h"
 #include "storage/memory/item_memory.h"
@@ -10,6 +11,15 @@
 #define SHARED_MIB 64u
 
 static struct gauge_files files;
+static uint32_t trim_count;
+
+/* This replaces the function of the C library. */
+int malloc_trim(size_t pad)
+{
+	(void)pad;
+	trim_count++;
+	return 0;
+}
 
 static int64_t room_mib(void)
 {
@@ -125,6 +135,51 @@ static void connections_cannot_take_the_memory_for_the_next_table(void)
 	gauge_files_close(&files);
 }
 
+static void other_processes_delay_clients_only_for_a_while(void)
+{
+	const struct item_memory_options options = { .limit_bytes = GAUGE_MIB(SHARED_MIB),
+						     .shared_bytes = GAUGE_MIB(SHARED_MIB) };
+	struct item_memory *memory;
+
+	gauge_files_open(&files, 100, (const char *const[]){ "memory.stat", NULL });
+	CU_ASSERT_FATAL(item_memory_create(&memory, &options) == 0);
+	settle(memory, 16, 0, 1000);
+	gauge_files_put(&files, "memory.stat", "active_anon 125829120\n");
+	settle(memory, 16, 0, 10000);
+	CU_ASSERT(room_mib() == -30 && !memory_gauge_is_exhausted(files.gauge));
+	CU_ASSERT_EQUAL(settle(memory, 16, 0, 11000), SHARED_MIB / 8);
+	CU_ASSERT(room_mib() == 10 && memory_gauge_is_exhausted(files.gauge));
+	/* A crowd is still slowed down. */
+	gauge_files_put(&files, "memory.stat", "active_anon 125829120\nsock 15728640\n");
+	CU_ASSERT_EQUAL(room_mib(), -5);
+	gauge_files_put(&files, "memory.stat", "active_anon 83886080\n");
+	settle(memory, 16, 0, 12000);
+	CU_ASSERT(room_mib() == 10 && !memory_gauge_is_exhausted(files.gauge));
+	/* The memory of the process itself is never excused. */
+	settle(memory, 95, 0, 30000);
+	CU_ASSERT(room_mib() == -5 && memory_gauge_is_exhausted(files.gauge));
+	item_memory_destroy(memory);
+	gauge_files_close(&files);
+}
+
+static void the_heap_is_trimmed_once_after_connections_have_freed_memory(void)
+{
+	const struct item_memory_options options = { .limit_bytes = GAUGE_MIB(SHARED_MIB),
+						     .shared_bytes = GAUGE_MIB(SHARED_MIB) };
+	struct item_memory *memory;
+
+	gauge_files_open(&files, 0, NULL);
+	CU_ASSERT_FATAL(item_memory_create(&memory, &options) == 0);
+	settle(memory, 16, 0, 1000);
+	trim_count = 0;
+	memory_gauge_note_freed(files.gauge);
+	for (uint64_t now_ms = 2000; now_ms < 60000; now_ms += 1000)
+		settle(memory, 46, 0, now_ms);
+	CU_ASSERT_EQUAL(trim_count, 1);
+	item_memory_destroy(memory);
+	gauge_files_close(&files);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -135,6 +190,8 @@ int main(void)
 		UNIT_TEST(a_gauge_needs_the_resident_size),
 		UNIT_TEST(the_items_give_way_at_once_and_get_their_memory_back_later),
 		UNIT_TEST(connections_cannot_take_the_memory_for_the_next_table),
+		UNIT_TEST(other_processes_delay_clients_only_for_a_while),
+		UNIT_TEST(the_heap_is_trimmed_once_after_connections_have_freed_memory),
 		{ NULL, NULL },
 	};
 

@@ -513,9 +513,12 @@ static void a_cache_that_could_outgrow_its_group_is_limited_unasked(void)
 	port_options_make(&port, &tight);
 	CU_ASSERT_EQUAL(port.mtu_max, 0);
 	CU_ASSERT_EQUAL(IN_GROUP(2048, "storage.mode=cache").storage_memory, GIB);
-	CU_ASSERT_EQUAL(IN_GROUP(512, "storage.mode=cache", "storage.memory=64M").node_memory_max, 0);
-	CU_ASSERT_EQUAL(IN_GROUP(512, "storage.mode=cache", "storage.memory=384M",
-				 "node.memory_max=none").node_memory_max, 0);
+	CU_ASSERT_EQUAL(IN_GROUP(512, "storage.mode=cache", "storage.memory=64M").node_memory_max,
+			0);
+	CU_ASSERT_EQUAL(
+		IN_GROUP(512, "storage.mode=cache", "storage.memory=384M", "node.memory_max=none")
+			.node_memory_max,
+		0);
 	CU_ASSERT_EQUAL(IN_GROUP(512, "storage.memory=384M").node_memory_max, 0);
 	/* This one started without a limit, and would not with one. */
 	CU_ASSERT_EQUAL(
@@ -537,6 +540,11 @@ static void a_cache_on_plain_pages_keeps_only_a_margin(void)
 	CU_ASSERT_EQUAL(memory_plan_gauge(&cache, &host).group_bytes >> 20, 972);
 	CU_ASSERT_EQUAL(memory_plan_gauge(&store, &host).limit_bytes, 0);
 	CU_ASSERT_EQUAL(IN_GROUP(1024, AUTO, CACHE, "storage.memory=64M").storage_memory >> 20, 64);
+	cache.node_memory_max = GIB / 2;
+	CU_ASSERT_EQUAL(memory_plan_gauge(&cache, &host).group_bytes >> 20, 972);
+	cache.node_memory_max = GIB / 4;
+	CU_ASSERT_EQUAL(memory_plan_gauge(&cache, &host).group_bytes, 0);
+	cache.node_memory_max = store.node_memory_max;
 	cache.may_get_huge_pages = true;
 	CU_ASSERT_EQUAL(memory_plan_gauge(&cache, &host).limit_bytes, 0);
 	CU_ASSERT(memory_plan_reserve(&cache) >= memory_plan_reserve(&store));
