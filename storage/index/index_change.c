@@ -77,7 +77,7 @@ struct survey {
 	struct index_section *to_shrink; /* the emptiest one that should, or NULL */
 	uint64_t surplus_places;         /* of all that should shrink */
 	uint64_t spare_bytes;
-	bool lacks_expected;
+	bool lacks_expected; /* A table has to more than double for the announced entries. */
 };
 
 static struct survey survey_sections(struct index *index)
@@ -100,7 +100,7 @@ static struct survey survey_sections(struct index *index)
 			capacity_of(section) - RTE_MIN(wanted, capacity_of(section));
 		survey.spare_bytes =
 			RTE_MAX(survey.spare_bytes, bytes_for_next_change(index, section));
-		survey.lacks_expected |= expected_capacity(index, section) > capacity_of(section);
+		survey.lacks_expected |= expected_capacity(index, section) / 2 > capacity_of(section);
 	}
 	if (index->full && capacity_of(index->full) < index->capacity_max)
 		survey.to_grow = index->full;

@@ -89,7 +89,7 @@ static void leave_no_memory_for_an_index(void *context, struct sim *sim)
 	CU_ASSERT(count_grown(sim, 1) > 0 && count_grown(sim, 2) > 0);
 }
 
-static void a_backup_with_a_full_index_keeps_its_copy(void)
+static void a_backup_without_free_memory_grows_its_index(void)
 {
 	play(leave_no_memory_for_an_index, 3);
 }
@@ -237,7 +237,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(seeds_with_full_nodes_violate_nothing),
 		UNIT_TEST(a_backup_without_memory_keeps_its_copy),
-		UNIT_TEST(a_backup_with_a_full_index_keeps_its_copy),
+		UNIT_TEST(a_backup_without_free_memory_grows_its_index),
 		UNIT_TEST(what_fitted_before_a_restart_fits_afterwards),
 		UNIT_TEST(what_does_not_fit_is_refused_until_there_is_room),
 		UNIT_TEST(one_full_member_is_no_reason_to_warn_of_a_stop),
