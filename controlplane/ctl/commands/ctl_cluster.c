@@ -425,7 +425,7 @@ static enum ctl_exit run_create(struct ctl *ctl, int argc, char **argv)
  */
 static bool look_at_join(struct ctl *ctl, bool is_last, enum ctl_exit *code)
 {
-	json_t *cluster;
+	json_t *cluster = NULL;
 	const char *phase;
 	bool is_over = true;
 
