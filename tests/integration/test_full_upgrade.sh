@@ -54,12 +54,13 @@ test_a_full_single_store_opens_whole() {
 	done
 }
 
-# upgrade_full_cluster [ARGUMENT...]
+# upgrade_full_cluster [ARGUMENT...]: a node of the last release that stops waits in vain for room at the others, for as long as
+# cluster.handover_ms allows.
 upgrade_full_cluster() {
 	local items limit node
 	skip_when_sanitized
 	use_release "$LAST_RELEASE"
-	production_prepare --set storage.memory=70M --set storage.huge_pages=off "$@"
+	production_prepare --set storage.memory=70M --set storage.huge_pages=off --set cluster.handover_ms=5000 "$@"
 	limit=$(least_limit --config "$WORK/a/godwitd.yaml" "${PRODUCTION_OPTIONS[@]}")
 	PRODUCTION_OPTIONS+=(--set node.memory_max="$limit"M)
 	GODWITD=$OLD_GODWITD production_start a b c
@@ -82,10 +83,9 @@ test_a_full_cluster_upgrades_node_by_node() {
 	upgrade_full_cluster --set data.workers=1
 }
 
-# A restarted node has nothing, and gets all its copies from the others. The last release waits in vain for room
-# at the others when it stops, for as long as cluster.handover_ms allows.
+# A restarted node has nothing, and gets all its copies from the others.
 test_a_full_cluster_without_snapshots_upgrades_node_by_node() {
-	upgrade_full_cluster --set data.workers=1 --set storage.snapshot=none --set cluster.handover_ms=5000
+	upgrade_full_cluster --set data.workers=1 --set storage.snapshot=none
 }
 
 run_tests
