@@ -228,7 +228,7 @@ void index_publish(struct index *index, struct index_section *section)
 	built->changing.previous = old ? old->table : NULL;
 	built->name = old ? (old->name + count) % (count * INDEX_GENERATIONS)
 			  : (uint32_t)(section - index->sections);
-	rcu_assign_pointer(index->tables.by_name[built->name], table);
+	rcu_assign_pointer(index->tables.by_name[built->name], built->table);
 	counter_add(&index->stats.capacity,
 		    (uint64_t)table->entry_max - (old ? old->table->entry_max : 0));
 	__atomic_store_n(&index->stats.is_growing, old != NULL, __ATOMIC_RELAXED);

@@ -227,9 +227,9 @@ test_init_gives_256_partitions_unless_the_workers_or_the_user_ask_for_others() {
 
 test_init_writes_the_copies_and_says_how_much_the_cluster_holds() {
 	local row words
-	for row in '2 --store|two copies.*about 1.4 GiB.*up to 896.0 MiB' '2 --cache|two copies.*about 1.5 GiB' \
+	for row in '2 --store|two copies.*about 1.4 GiB.*up to 784.0 MiB' '2 --cache|two copies.*about 1.5 GiB' \
 		'1 --cache --copies 1|one copy.*about 3.0 GiB.*items are lost' '1 --store --copies 1|one copy.*about 3.0 GiB.*not served' \
-		'3 --store --copies 3 --memory 8G|three copies.*about 7.9 GiB[^.]*\..The nodes'; do
+		'3 --store --copies 3 --memory 8G|three copies.*about 7.9 GiB[^.]*\.[^.]*\..The nodes'; do
 		read -ra words <<<"${row%|*}"
 		rm -rf "$WORK/new"
 		expect_match "steps for $row" "$("$GODWITCTL" init "$WORK/new" "${words[@]:1}" fd00::{1,2,3})" "${row#*|}"

@@ -357,7 +357,9 @@ static void print_capacity(const struct first_config *config, FILE *out)
 		copies > 1 && !config->is_cache ? ROOM_FOR_WRITES : ROOM_FOR_OWNER;
 	char text[TABLE_NUMBER_SIZE];
 
-	fprintf(out, "The cluster holds about %s of items, with some 20 bytes of header in each.\n",
+	fprintf(out,
+		"The cluster holds about %s of items, with some 20 bytes of header in each.\n"
+		"Rounding their sizes takes up to an eighth of that.\n",
 		table_bytes(text, count_held(options, nodes, use)));
 	if (copies == 1 && config->is_cache)
 		fputs("When a node dies, its items are lost, and the others serve its keys.\n",
@@ -368,7 +370,7 @@ static void print_capacity(const struct first_config *config, FILE *out)
 		      out);
 	else if (nodes > copies && !config->is_cache)
 		fprintf(out, "With up to %s, it also has room to replace a dead node's copies.\n",
-			table_bytes(text, count_held(options, nodes - 1, ROOM_FOR_COPY)));
+			table_bytes(text, count_held(options, nodes - 1, ROOM_FOR_COPY) * 7 / 8));
 }
 
 void first_config_print_steps(const struct first_config *config, FILE *out)
