@@ -76,6 +76,7 @@ struct copy_source {
 	uint32_t done;
 	/* The stream has waited for item memory since this time. It is 0 if it does not wait. */
 	uint64_t stuck_since_ms;
+	uint64_t tried_ms; /* That record was last tried then. */
 	/* The stream's last datagram arrived at this time. */
 	uint64_t heard_ms;
 	/* This is the sender's item clock in the last accepted COPY. */

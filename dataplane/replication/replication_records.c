@@ -65,10 +65,14 @@ static void drop_writes(struct replication_apply *apply, uint32_t from)
 	apply->count = kept;
 }
 
+/* A long pause between two attempts counts only in part, because the node may not have run, or its clock may have jumped. */
 static bool may_wait(struct copy_source *source, uint64_t now_ms, uint32_t patience_ms)
 {
 	if (source->stuck_since_ms == 0)
 		source->stuck_since_ms = now_ms;
+	else if (now_ms > source->tried_ms + COPY_PAUSE_MS_MAX)
+		source->stuck_since_ms += now_ms - source->tried_ms - COPY_PAUSE_MS_MAX;
+	source->tried_ms = now_ms;
 	return now_ms < source->stuck_since_ms + patience_ms;
 }
 

@@ -16,6 +16,8 @@ struct replication_apply;
  * index to be built. Then the copy is refused.
  */
 #define COPY_KEPT_PATIENCE_MS 30000u
+/* At most so much of the time between two attempts counts towards these. */
+#define COPY_PAUSE_MS_MAX 1000u
 
 /* Applies or batches the records from 'at' to 'end', which are the next datagram of apply->source.
  * Returns false if the datagram is malformed, or must be repeated because memory is short.

@@ -474,10 +474,10 @@ static void batches_wait_also_after_a_pause_of_the_owner(void)
 	pair_end(pair);
 }
 
-/* Partition 0 has a copy, at a cache that has room for one more item only after its tables have grown. Key 0 is of that partition. */
-static struct pair *pair_without_memory(void)
+/* Partition 0 has a copy, at a node that has room for one more item only after its tables have grown. Key 0 is of that partition. */
+static struct pair *pair_without_memory(enum eviction eviction)
 {
-	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)4 << 20, EVICTION_ON);
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)4 << 20, eviction);
 	enum status status = STATUS_OK;
 
 	open_copy(pair, 0);
@@ -506,7 +506,7 @@ static void depart_with_unknown_copies(struct pair *pair, uint32_t count)
 /* Three COPYs arrive in one burst, and the second has a write that must wait. */
 static void wait_for_memory_within_a_burst(uint32_t unknown_count)
 {
-	struct pair *pair = pair_without_memory();
+	struct pair *pair = pair_without_memory(EVICTION_ON);
 	const uint64_t done = pair->copied.number;
 
 	depart_with_unknown_copies(pair, 0);
@@ -533,6 +533,25 @@ static void refusals_behind_a_write_that_waits_do_not_stop_the_stream(void)
 	wait_for_memory_within_a_burst(WIRE_COPY_SECTIONS_MAX - 4);
 }
 
+static void a_jump_of_the_clock_does_not_end_the_wait_for_a_table(void)
+{
+	struct pair *pair = pair_without_memory(EVICTION_NONE);
+
+	CU_ASSERT_EQUAL(fixture_put(&pair->owner, 0, 0), STATUS_OK);
+	depart(pair);
+	travel(pair);
+	CU_ASSERT_PTR_NULL(fixture_get(&pair->other, 0));
+	pair->other.now_ms += 3600000;
+	pair->owner.now_ms += 3600000;
+	replication_stream_tick(pair->stream, pair->owner.now_ms);
+	depart(pair);
+	travel(pair);
+	settle(pair);
+	CU_ASSERT_EQUAL(pair->refusals, 0);
+	compare_partition(pair, 0);
+	pair_end(pair);
+}
+
 static void an_answer_without_a_version_falls_with_the_write_before_it(void)
 {
 	static const uint8_t tag[sizeof(uint64_t)] = { [7] = 1 };
@@ -542,7 +561,7 @@ static void an_answer_without_a_version_falls_with_the_write_before_it(void)
 						 .value_size = sizeof(tag) };
 
 	for (uint32_t finds_memory = 0; finds_memory < 2; finds_memory++) {
-		struct pair *pair = pair_without_memory();
+		struct pair *pair = pair_without_memory(EVICTION_ON);
 
 		CU_ASSERT_EQUAL(fixture_put(&pair->owner, 0, 0), STATUS_OK);
 		CU_ASSERT(replication_stream_put(
@@ -801,6 +820,7 @@ int main(void)
 		UNIT_TEST(batches_wait_also_after_a_pause_of_the_owner),
 		UNIT_TEST(a_burst_is_acknowledged_up_to_the_write_that_waits),
 		UNIT_TEST(refusals_behind_a_write_that_waits_do_not_stop_the_stream),
+		UNIT_TEST(a_jump_of_the_clock_does_not_end_the_wait_for_a_table),
 		UNIT_TEST(an_answer_without_a_version_falls_with_the_write_before_it),
 		UNIT_TEST(a_malformed_copy_leaves_the_writes_before_it),
 		UNIT_TEST(a_backup_learns_what_is_used),
