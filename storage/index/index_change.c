@@ -73,7 +73,8 @@ static uint64_t bytes_for_next_change(const struct index *index,
 
 struct survey {
 	struct index_section *fullest;
-	struct index_section *to_grow;   /* the last one that refused a key, else the fullest that should */
+	struct index_section
+		*to_grow; /* the last one that refused a key, else the fullest that should */
 	struct index_section *to_shrink; /* the emptiest one that should, or NULL */
 	uint64_t surplus_places;         /* of all that should shrink */
 	uint64_t spare_bytes;
@@ -100,7 +101,8 @@ static struct survey survey_sections(struct index *index)
 			capacity_of(section) - RTE_MIN(wanted, capacity_of(section));
 		survey.spare_bytes =
 			RTE_MAX(survey.spare_bytes, bytes_for_next_change(index, section));
-		survey.lacks_expected |= expected_capacity(index, section) / 2 > capacity_of(section);
+		survey.lacks_expected |=
+			expected_capacity(index, section) / 2 > capacity_of(section);
 	}
 	if (index->full && capacity_of(index->full) < index->capacity_max)
 		survey.to_grow = index->full;
@@ -124,12 +126,14 @@ static void note_refusal(struct index *index, uint64_t now_ms)
 	index->expected = 0;
 	index->awaits_payment = item_memory_is_in_debt(index->memory);
 	index->refused_ms = index->refused_ms ?: now_ms;
-	index->retry_ms = now_ms + 1 + RTE_MIN((now_ms - index->refused_ms) / 4, REFUSED_PAUSE_MS_MAX);
+	index->retry_ms =
+		now_ms + 1 + RTE_MIN((now_ms - index->refused_ms) / 4, REFUSED_PAUSE_MS_MAX);
 }
 
 static bool is_stuck(const struct index *index)
 {
-	return index->refused_ms != 0 && index->surveyed_ms >= index->refused_ms + REFUSED_PATIENCE_MS;
+	return index->refused_ms != 0 &&
+	       index->surveyed_ms >= index->refused_ms + REFUSED_PATIENCE_MS;
 }
 
 static void note_entry_limit(struct index *index, const struct index_section *fullest)
@@ -145,8 +149,7 @@ static void note_entry_limit(struct index *index, const struct index_section *fu
 /* A store's writes wait for the memory of tables that are about to shrink, instead of being refused. */
 static void note_returning(struct index *index, uint64_t places)
 {
-	const bool will_return =
-		item_memory_spare_bytes(index->memory) == 0 && !is_stuck(index);
+	const bool will_return = item_memory_spare_bytes(index->memory) == 0 && !is_stuck(index);
 	const uint64_t bytes = will_return ? places * INDEX_BUCKET_BYTES_PER_PLACE : 0;
 
 	if (bytes != index->returning_bytes)

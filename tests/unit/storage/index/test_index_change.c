@@ -337,30 +337,50 @@ static void a_store_is_full_only_when_its_memory_is(void)
 	}
 }
 
-static void put_sized(struct fixture *fixture, uint64_t number, uint32_t size)
+/* Repeats the write for a second. The background gets a turn only when it is put off. */
+static enum status put_sized(struct fixture *fixture, uint64_t number, uint32_t size)
 {
+	enum status status = STATUS_RETRY;
 	struct shard_batch batch;
 	struct fixture_key key;
 
-	for (uint32_t n = 0; n < 1000; n++, turn(fixture, 1)) {
+	for (uint32_t n = 0; n < 1000 && status == STATUS_RETRY; n++) {
 		struct item *item;
 
+		if (n > 0)
+			turn(fixture, 1);
 		fixture_batch_one(fixture, &batch, &key, number);
 		item = shard_item_create(fixture->shard, &batch.keys[0], size,
 					 (struct item_attributes){ 0 });
-		if (item && shard_put(fixture->shard, &batch, 0, item) == STATUS_OK)
-			return;
-		if (item)
+		status = item ? shard_put(fixture->shard, &batch, 0, item)
+			      : shard_refusal(fixture->shard);
+		if (item && status != STATUS_OK)
 			shard_item_discard(fixture->shard, item);
 	}
-	CU_FAIL_FATAL("a cache has refused a write for a second");
+	return status;
+}
+
+/* Large items fill the memory before the tables of the deleted small ones have begun to shrink. */
+static void a_store_is_not_full_of_sparse_tables(void)
+{
+	struct fixture fixture;
+	uint64_t count = 0;
+
+	open_shard(&fixture, 32 * MIB, true, EVICTION_NONE);
+	remove_keys(&fixture, 0, fill(&fixture, 0, 150000));
+	run_ms(&fixture, PATIENCE_MS / 2);
+	CU_ASSERT(index_capacity(fixture.shard->index) > CAPACITY(17));
+	while (put_sized(&fixture, count, 4000) == STATUS_OK)
+		count++;
+	CU_ASSERT(index_capacity(fixture.shard->index) < CAPACITY(16));
+	fixture_close(&fixture);
 }
 
 /* Its values shrink, so that each table doubles several times, and then they grow again. */
 static void a_full_cache_gives_its_index_memory_in_small_steps(void)
 {
 	static const uint32_t sizes[] = { 500, 8, 500 };
-	uint64_t number = 0, capacities[RTE_DIM(sizes)];
+	uint64_t number = 0, capacities[RTE_DIM(sizes)] = { 0 };
 	uint32_t step_max = 0, slabs;
 	struct fixture fixture;
 
@@ -368,7 +388,7 @@ static void a_full_cache_gives_its_index_memory_in_small_steps(void)
 	slabs = item_memory_slab_count(fixture.memory);
 	for (uint32_t i = 0; i < RTE_DIM(sizes); i++) {
 		for (uint64_t bytes = 0; bytes < 96 * MIB; bytes += sizes[i] + 64) {
-			put_sized(&fixture, number++, sizes[i]);
+			CU_ASSERT_EQUAL_FATAL(put_sized(&fixture, number++, sizes[i]), STATUS_OK);
 			if (number % 64 == 0)
 				turn(&fixture, 1);
 			if (number % 2048 != 0)
@@ -523,6 +543,7 @@ int main(void)
 		UNIT_TEST(arrivals_under_a_limit_may_replace_the_present_items),
 		UNIT_TEST(a_store_takes_back_what_it_held_with_one_table),
 		UNIT_TEST(a_store_is_full_only_when_its_memory_is),
+		UNIT_TEST(a_store_is_not_full_of_sparse_tables),
 		UNIT_TEST(a_full_cache_gives_its_index_memory_in_small_steps),
 		UNIT_TEST(a_backup_gets_a_table_beyond_the_limit),
 		UNIT_TEST(every_number_of_workers_has_fast_tables),
