@@ -5,6 +5,8 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
 . "$(dirname "$0")/cluster_lib.sh"
+# shellcheck source=tests/integration/copies_lib.sh
+. "$(dirname "$0")/copies_lib.sh"
 
 SOCKET=(--set data.port.kind=socket --set data.address=127.0.0.1/8)
 
@@ -135,6 +137,20 @@ test_a_node_that_joins_builds_its_index_ahead() {
 	wait_until 60 worker_has 2 items -gt 140000
 	worker_has 2 index_capacity -eq 262128 || fail "the index has another size than its items need"
 	worker_has 2 index_grown -le 32 || fail "the index has grown step by step"
+}
+
+# The smallest tables fill faster than they grow, at the owners and at their replicas.
+test_replicas_keep_their_copies_while_tables_refuse_keys() {
+	local members=(--set storage.capacity=1 --set cluster.copies=2 --set cluster.handover_ms=0)
+	net_create a
+	socket_node 1 "${members[@]}" --set data.workers=1 --set cluster.bootstrap=on
+	socket_node 2 "${members[@]}" --set data.workers=8 --set cluster.join=127.0.0.1:7800
+	wait_until 60 sees_states a "n1=alive n2=alive "
+	wait_until 60 has_copies a 2
+	load 300k 8 --server 127.0.0.1 --ops 32
+	expect_equal "items" "$(ctl a count)" 300000
+	has_copies a 2 || fail "a replica has given up its copy"
+	! logged a/1 'out of memory' || fail "a replica was out of memory"
 }
 
 test_a_snapshot_is_loaded_into_its_last_tables() {

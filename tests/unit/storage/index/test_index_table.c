@@ -150,10 +150,10 @@ static void an_entry_is_updated_at_its_position(void)
 		positions[i] = position_of(table, i);
 	CU_ASSERT(positions[0] >= 0 && positions[1] >= 0 && positions[0] != positions[1]);
 	CU_ASSERT(positions[2] < 0);
-	CU_ASSERT(index_table_update_at(table, positions[0], item_of(0), item_of(7)));
-	CU_ASSERT_FALSE(index_table_update_at(table, positions[0], item_of(0), item_of(8)));
-	CU_ASSERT_FALSE(index_table_update_at(table, positions[1], item_of(0), item_of(8)));
-	CU_ASSERT_FALSE(index_table_update_at(table, positions[2], item_of(2), item_of(8)));
+	CU_ASSERT(index_table_update_at(&table->buckets, positions[0], item_of(0), item_of(7)));
+	CU_ASSERT_FALSE(index_table_update_at(&table->buckets, positions[0], item_of(0), item_of(8)));
+	CU_ASSERT_FALSE(index_table_update_at(&table->buckets, positions[1], item_of(0), item_of(8)));
+	CU_ASSERT_FALSE(index_table_update_at(&table->buckets, positions[2], item_of(2), item_of(8)));
 	CU_ASSERT_PTR_EQUAL(index_table_find(table, digest_of(0)), item_of(7));
 	CU_ASSERT_PTR_EQUAL(index_table_find(table, digest_of(1)), item_of(1));
 	index_table_destroy(table);
