@@ -2,6 +2,7 @@
 /* Whole clusters that follow the plan in their table. */
 #include "controlplane/cluster/contract.h"
 #include "controlplane/placement/contract.h"
+#include "controlplane/snapshot/scheduler_state.h"
 #include "tests/simulation/file_scenes.h"
 #include "tests/unit/map_count.h"
 
@@ -117,6 +118,8 @@ static uint64_t join_slowly(struct sim *sim)
 	prepare(sim);
 	begin(sim);
 	for (uint32_t i = 0; i < 3; i++) {
+		/* A new owner would also save when a periodic save of the former one is due. */
+		sim->servers[i].node->snapshots->scheduler->options.interval_ms = 0;
 		fill(sim, i, 20, 1);
 		save_at(sim, i);
 	}

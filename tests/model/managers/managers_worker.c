@@ -424,6 +424,11 @@ bool dataplane_barrier_passed(const struct dataplane *dataplane __rte_unused,
 	return true;
 }
 
+void dataplane_confirm_owner(struct dataplane *dataplane __rte_unused,
+			     uint32_t partition __rte_unused, uint32_t epoch __rte_unused)
+{
+}
+
 void dataplane_probe_peer(struct dataplane *dataplane __rte_unused, uint32_t ipv4 __rte_unused,
 			  uint64_t token __rte_unused, uint64_t now_ms __rte_unused)
 {
