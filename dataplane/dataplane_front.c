@@ -16,7 +16,8 @@
 #define HELD_SHARE 16u
 
 /* These are the bytes of a connection without its session, and of a proxy's datagram without its
- * payload. The margin in the second covers the census of clients.
+ * payload. The margin in the second covers the census of clients. A pipeline's reply slots and
+ * datagrams come from its thread's pools, which count whole, however long it is.
  */
 #define CONNECTION_BYTES 144u
 #define DATAGRAM_BYTES 512u

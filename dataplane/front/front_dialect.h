@@ -38,11 +38,15 @@
  * Replies leave in the order of the commands.
  */
 
-/* These are the most reply slots of one thread, and of one session. */
+/* This is the number of reply slots of one thread. */
 #define FRONT_SLOTS_MAX 16384u
-#define FRONT_SESSION_SLOTS_MAX 512u
 /* When fewer reply slots than this are free, only sessions that have none get one. */
 #define FRONT_SLOTS_RESERVE (FRONT_SLOTS_MAX / 2)
+/* Of the slots beyond that reserve, a session may have an eighth of what the other sessions leave.
+ * So a lone pipeline gets FRONT_SESSION_SLOTS_MAX, and each further one still finds some.
+ */
+#define FRONT_SLOT_SHARES 8u
+#define FRONT_SESSION_SLOTS_MAX ((FRONT_SLOTS_MAX - FRONT_SLOTS_RESERVE) / FRONT_SLOT_SHARES)
 /* One command may need so many reply slots at once. */
 #define FRONT_COMMAND_SLOTS_MAX 4u
 
@@ -110,7 +114,11 @@ struct front_slot {
 	 */
 	struct front_slot *older;
 	struct front_slot *younger;
-	struct front_slot *next_key_queue;
+	union {
+		struct front_slot *next_key_queue;
+		/* Until the slot joins a key queue, this is the session's slot before it. */
+		struct front_slot *previous;
+	};
 	/* This many bytes are counted for transferring the slot's value while earlier replies are
 	 * still unsent.
 	 */
@@ -385,6 +393,10 @@ struct front_session {
 	struct user_proof proof;
 	/* The last command lists keys, or counts keys or replicas, and changes nothing. */
 	bool is_listing;
+	/* A long pipeline has met a limit, and goes on when it has only so many reply slots left.
+	 * Otherwise this is 0.
+	 */
+	uint16_t resume_count;
 	/* Each costly command, such as a script, moves this time ahead by a multiple of its
 	 * duration. If it is far ahead of the clock, the session queues with the heavy users.
 	 */
@@ -562,11 +574,11 @@ void front_note_flush(const struct front_session *session, const char *command);
 
 /* ---- reply slots ---- */
 
-/* So many operations may wait in key queues, in one session and in one thread. The limit exists
- * because each may later need a datagram of its own.
+/* So many operations may wait in the key queues of one thread, because each may need a datagram of
+ * its own. A session may have half of what the other sessions leave.
  */
-#define FRONT_SESSION_WAITING_MAX 64u
-#define FRONT_WAITING_MAX (PROXY_DATAGRAMS_MAX / 4)
+#define FRONT_WAITING_MAX (PROXY_DATAGRAMS_MAX / 2)
+#define FRONT_SESSION_WAITING_MAX (FRONT_WAITING_MAX / 2)
 
 /* Whether the session may begin another command. 'has_begun' says that it has begun one since it
  * last sent replies.
@@ -582,7 +594,9 @@ static inline bool front_slot_has_room(const struct front_session *session, bool
 	if (!has_begun && session->first && proxy_is_crowded(session->host->proxy))
 		return false;
 	return likely(session->slot_count < PROXY_DATAGRAM_OPERATIONS_MAX) ||
-	       (session->slot_count < FRONT_SESSION_SLOTS_MAX && session->large_count == 0 &&
+	       (session->slot_count * (FRONT_SLOT_SHARES - 1) <
+			session->host->free_count - FRONT_SLOTS_RESERVE &&
+		session->large_count == 0 &&
 		(!has_begun || session->slot_count % PROXY_DATAGRAM_OPERATIONS_MAX != 0));
 }
 
@@ -599,6 +613,7 @@ static inline struct front_slot *front_slot_add(struct front_session *session)
 	host->free_count--;
 	slot->request.caller = session;
 	slot->next = NULL;
+	slot->previous = session->last;
 	slot->use = FRONT_USE_NONE;
 	slot->is_waiting = false;
 	slot->is_large = false;
@@ -625,8 +640,8 @@ enum front_asked {
 	FRONT_ASKED,
 	/* No datagram is free, or too many operations wait. The dialect tries again later. */
 	FRONT_NOT_NOW,
-	/* The dialect should use front_slot_queue(), because reads and writes of the key alternate,
-	 * and each would cost a round trip.
+	/* The dialect should use front_slot_queue(), because waiting would cost a round trip: the
+	 * key's previous slot is queued too, or reads and writes of the key alternate.
 	 */
 	FRONT_TO_QUEUE,
 };

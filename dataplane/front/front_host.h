@@ -62,6 +62,8 @@ void front_note_refusal(const struct front_session *session, enum front_refusal_
  * so that those wake up early.
  */
 #define FRONT_PIPELINE_MIN 8u
+/* A pipeline with so many reply slots is long: half of them still fill several datagrams. */
+#define FRONT_LONG_PIPELINE_MIN (4 * PROXY_DATAGRAM_OPERATIONS_MAX)
 
 /* Copies what dialects may know of the thread into the host. front_host_init() calls it. */
 void front_host_read_core(struct front_host *host);

@@ -140,6 +140,26 @@ void front_session_init(struct front_session *session, struct front_host *host,
 	dialect->open(session);
 }
 
+/* Lets the dialect begin commands. A long pipeline that has met a limit goes on only when half of
+ * its replies have left. Otherwise each answer would admit a few commands, which would travel alone.
+ */
+static inline struct front_parsed parse(struct front_session *session, const uint8_t *bytes,
+					size_t size)
+{
+	const uint32_t count = session->slot_count;
+	struct front_parsed parsed;
+	bool has_met_limit;
+
+	if (unlikely(session->resume_count > 0) && count > session->resume_count)
+		return (struct front_parsed){ 0, session->need };
+	parsed = session->dialect->parse(session, bytes, size);
+	/* A session that queues for memory or time must ask again as soon as it is woken. */
+	has_met_limit = count >= FRONT_LONG_PIPELINE_MIN && session->slot_count == count &&
+			parsed.size == 0 && size >= parsed.need && !session->waiter;
+	session->resume_count = has_met_limit ? (uint16_t)(count / 2) : 0;
+	return parsed;
+}
+
 bool front_session_run(struct front_session *session, const uint8_t *bytes, size_t size,
 		       size_t *done, struct front_output *output)
 {
@@ -154,8 +174,7 @@ bool front_session_run(struct front_session *session, const uint8_t *bytes, size
 		}
 	}
 	for (;;) {
-		const struct front_parsed parsed =
-			session->dialect->parse(session, bytes + *done, size - *done);
+		const struct front_parsed parsed = parse(session, bytes + *done, size - *done);
 		const size_t taken = parsed.size;
 		uint32_t open_count = session->open_count;
 		uint32_t slot_count = session->slot_count;
@@ -163,9 +182,11 @@ bool front_session_run(struct front_session *session, const uint8_t *bytes, size
 		*done += taken;
 		session->need = parsed.need;
 		/* Writes for other workers are sent first, so that those wake up while this thread
-		 * executes its own operations.
+		 * executes its own operations. With replicas they leave at the end of the turn,
+		 * because each mail would cost a datagram to the replica and an acknowledgement.
 		 */
-		if (open_count >= FRONT_PIPELINE_MIN && taken > 0 && !session->host->is_gathering) {
+		if (open_count >= FRONT_PIPELINE_MIN && taken > 0 && !session->host->is_gathering &&
+		    !front_route(session->host)->keeps_copies) {
 			proxy_send(session->host->proxy, PROXY_WORKERS);
 			core_outbox_flush(session->host->core);
 		}

@@ -126,11 +126,9 @@ static inline void join_key_queue(struct front_slot **link, struct front_slot *s
 static enum front_asked take_back(struct front_session *session, enum front_asked result)
 {
 	struct front_slot *slot = session->last;
-	struct front_slot **link = &session->first;
 
-	for (session->last = NULL; *link != slot; link = &(*link)->next)
-		session->last = *link;
-	*link = NULL;
+	session->last = slot->previous;
+	*(session->last ? &session->last->next : &session->first) = NULL;
 	session->slot_count--;
 	slot->next = session->host->free;
 	session->host->free = slot;
@@ -162,12 +160,11 @@ enum front_asked front_slot_ask(struct front_session *session, const struct wire
 		session->open_count++;
 	} else if (follow(older, slot, hash, op)) {
 		session->open_count++;
-	} else if ((permits & FRONT_MAY_QUEUE) && older->is_waiting && older->use != use &&
-		   older->hash == hash) {
+	} else if ((permits & FRONT_MAY_QUEUE) && older->hash == hash &&
+		   (older->use == FRONT_USE_QUEUED || (older->is_waiting && older->use != use))) {
 		return take_back(session, FRONT_TO_QUEUE);
 	} else {
-		if (session->waiting_count >= FRONT_SESSION_WAITING_MAX ||
-		    host->waiting_count >= FRONT_WAITING_MAX ||
+		if (session->waiting_count + host->waiting_count >= FRONT_WAITING_MAX ||
 		    !proxy_keep(host->proxy, &slot->request, op))
 			return take_back(session, FRONT_NOT_NOW);
 		begin_waiting(session, slot);

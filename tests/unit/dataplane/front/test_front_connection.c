@@ -2,7 +2,8 @@
 /* A command that has begun is finished after its connection is closed, and the rest is dropped. */
 #include "tests/unit/dataplane/front/front_clients.h"
 
-#define KEY_COUNT 2000u
+/* This is over twice FRONT_SESSION_SLOTS_MAX, and an MSET of so many keys still fits a line. */
+#define KEY_COUNT 2300u
 
 static void open_with_several_keys(void)
 {
@@ -142,7 +143,7 @@ static void a_flush_is_finished_while_reply_slots_are_scarce(void)
 	open_with_several_keys();
 	CU_ASSERT_TRUE(is_served(for_all_keys("MSET", " ", " 1", "\n"), "+OK\r\n", 1000));
 	story->cluster.decide = silence_node_1;
-	crowd(&resp_dialect, 20, "EXISTS k\n", FRONT_SESSION_SLOTS_MAX);
+	crowd(&resp_dialect, 40, "EXISTS k\n", FRONT_SESSION_SLOTS_MAX);
 	take_turns(20);
 	CU_ASSERT_FATAL(front->host.free_count <= FRONT_SLOTS_RESERVE);
 	leave_stuck(&memcached_dialect, "flush_all\r\n");

@@ -669,6 +669,7 @@ static void a_write_that_has_waited_too_long_for_its_window_is_not_sent(void)
 		for (uint32_t i = 0; i < 2 && story->cluster.flight_count > 0; i++)
 			unit_cluster_release(&story->cluster, 0);
 	}
+	unit_cluster_pump(&story->cluster); /* The last frames may have been repetitions. */
 	replies = said(story);
 	CU_ASSERT(count_of(replies, "+OK") >= 950 && count_of(replies, "TRYAGAIN") > 0);
 	CU_ASSERT_EQUAL(count_of(replies, "may be done"), 0);

@@ -294,6 +294,28 @@ static void long_pipelines_that_wait_leave_entries_to_others(void)
 	close_front();
 }
 
+/* Each of these would take all of FRONT_SESSION_SLOTS_MAX or FRONT_SESSION_WAITING_MAX alone. */
+static void stalled_pipelines_leave_a_share_to_the_next(void)
+{
+	uint32_t before;
+
+	open_front(2);
+	story->cluster.decide = silence_node_1;
+	crowd(&resp_dialect, 16, "EXISTS k\n", FRONT_SESSION_SLOTS_MAX);
+	before = front->host.free_count;
+	crowd(&resp_dialect, 1, "EXISTS k\n", FRONT_SESSION_SLOTS_MAX);
+	CU_ASSERT(before - front->host.free_count > 100);
+	close_front();
+
+	open_front(2);
+	story->cluster.decide = silence_node_1;
+	crowd(&resp_dialect, 4, "DEL k\n", FRONT_SESSION_SLOTS_MAX);
+	before = front->host.waiting_count;
+	crowd(&resp_dialect, 1, "DEL k\n", FRONT_SESSION_SLOTS_MAX);
+	CU_ASSERT(front->host.waiting_count - before >= 16);
+	close_front();
+}
+
 static void without_stages_long_values_leave_room_for_shorter_ones(void)
 {
 	open_front(1);
@@ -437,6 +459,7 @@ int main(void)
 		UNIT_TEST(waiting_transactions_leave_room_for_a_small_one),
 		UNIT_TEST(walks_wait_apart_from_writes),
 		UNIT_TEST(long_pipelines_that_wait_leave_entries_to_others),
+		UNIT_TEST(stalled_pipelines_leave_a_share_to_the_next),
 		UNIT_TEST(without_stages_long_values_leave_room_for_shorter_ones),
 		UNIT_TEST(a_value_fits_beside_the_appends_that_wait_for_it),
 		UNIT_TEST(a_record_of_short_runs_passes_new_and_busy_sessions),

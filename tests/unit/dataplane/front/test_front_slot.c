@@ -78,6 +78,44 @@ static void more_commands_than_may_wait_keep_their_order(void)
 	end(story);
 }
 
+/* Node 2 answers the first commands at once. Their slots are not worth a datagram of their own. */
+static void a_full_pipeline_goes_on_when_half_of_it_is_answered(void)
+{
+	for (uint32_t early = 100; early < FRONT_SESSION_SLOTS_MAX; early += 500) {
+		struct story *story = begin_three();
+		const uint32_t left = FRONT_SESSION_SLOTS_MAX - early;
+		char key[16];
+
+		story->cluster.decide = silence_node_1;
+		for (uint32_t i = 0; i < 2 * FRONT_SESSION_SLOTS_MAX; i++)
+			give_text(story, "mg %s q\r\n", key_in(i < early ? 2 : 1, key));
+		pass_ms(story, 10);
+		CU_ASSERT_EQUAL(story->front.slot_count, left > FRONT_SESSION_SLOTS_MAX / 2
+								 ? left
+								 : FRONT_SESSION_SLOTS_MAX);
+		story->cluster.decide = NULL;
+		talk(story, "mn\r\n", "MN\r\n");
+		end(story);
+	}
+}
+
+static void with_copies_a_pipeline_fills_its_mails(void)
+{
+	struct story *story = begin(1, 4);
+	char key[16];
+
+	story->cluster.nodes[0].route->keeps_copies = true;
+	for (uint32_t i = 0; i < 4 * PROXY_DATAGRAM_OPERATIONS_MAX; i++)
+		give_text(story, "ms %s 1 q\r\nx\r\n", nth_key_in(1 + i % 2, i, key));
+	talk(story, "mn\r\n", "MN\r\n");
+	for (uint32_t worker = 1; worker <= 2; worker++) {
+		const struct core *core = story->cluster.nodes[0].cores[worker];
+
+		CU_ASSERT_EQUAL(core_counter_read(&core->counters, COUNT_REQUESTS), 2);
+	}
+	end(story);
+}
+
 static void a_cache_waits_once_for_a_silent_owner(void)
 {
 	struct story *story = begin_three();
@@ -407,6 +445,8 @@ int main(void)
 		UNIT_TEST(a_command_that_waits_for_its_key_holds_up_no_other),
 		UNIT_TEST(a_write_does_not_overtake_a_lost_one),
 		UNIT_TEST(more_commands_than_may_wait_keep_their_order),
+		UNIT_TEST(a_full_pipeline_goes_on_when_half_of_it_is_answered),
+		UNIT_TEST(with_copies_a_pipeline_fills_its_mails),
 		UNIT_TEST(a_cache_waits_once_for_a_silent_owner),
 		UNIT_TEST(a_new_owner_is_asked_at_once),
 		UNIT_TEST(writes_of_one_key_travel_together),

@@ -486,6 +486,17 @@ static void reads_between_writes_share_their_step(void)
 	end(story);
 }
 
+static void a_command_behind_an_update_of_its_key_joins_it(void)
+{
+	struct story *story = begin(2, 1);
+
+	check(story, "HSET k f v\nEXPIRE k 9\nTTL k\n", ":1 :1 :9 ");
+	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[0], "forwards_sent"), 2);
+	check(story, "TTL k\nHSET k g v\nDEL k\nINCR k\nGET k\n", ":9 :1 :1 :1 $1 1 ");
+	check(story, "TTL k\n", ":-1 ");
+	end(story);
+}
+
 #define RELEASE                                                                                    \
 	"EVAL 'return redis.call(\"get\", KEYS[1]) == ARGV[1] and "                                \
 	"redis.call(\"del\", KEYS[1]) or 0' 1 k "
@@ -606,6 +617,7 @@ int main(void)
 		UNIT_TEST(steps_share_a_write_and_keep_the_expiry),
 		UNIT_TEST(a_step_finishes_beside_plain_writes),
 		UNIT_TEST(reads_between_writes_share_their_step),
+		UNIT_TEST(a_command_behind_an_update_of_its_key_joins_it),
 		UNIT_TEST(a_lock_is_extended_and_released_without_a_read),
 		UNIT_TEST(a_wrong_guess_changes_no_reply),
 		UNIT_TEST(by_connection_a_step_holds_up_later_commands),
