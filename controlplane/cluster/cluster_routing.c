@@ -40,7 +40,7 @@ void cluster_publish(struct cluster *cluster)
 					 .is_serving = cluster_is_serving(cluster),
 					 .turns_away = cluster->intent.turns_away,
 					 .is_long_fenced = cluster_sends_clients_away(cluster),
-					 .has_replicas = cluster_backups_wanted(cluster) > 0,
+					 .replica_count = cluster_backups_wanted(cluster),
 					 .lost = &cluster->lost,
 					 .is_cut_off = cluster_is_cut_off(cluster),
 					 .keys = &cluster->config.keys };
@@ -53,6 +53,7 @@ void cluster_publish(struct cluster *cluster)
 	}
 	cluster_collect_lost(cluster, &cluster->lost);
 	cluster->is_cut_off = view.is_cut_off;
+	cluster->published_replica_count = view.replica_count;
 	table = route_publish_make(&view);
 	cluster->are_routes_old =
 		!table || !cluster->options.host.set_routes(cluster->options.host.context, table);
@@ -85,6 +86,8 @@ void cluster_tick_lost(struct cluster *cluster)
 	struct partition_set lost;
 
 	cluster_collect_lost(cluster, &lost);
-	cluster->are_routes_old |= memcmp(&lost, &cluster->lost, sizeof(lost)) != 0 ||
-				   cluster_is_cut_off(cluster) != cluster->is_cut_off;
+	cluster->are_routes_old |=
+		memcmp(&lost, &cluster->lost, sizeof(lost)) != 0 ||
+		cluster_is_cut_off(cluster) != cluster->is_cut_off ||
+		cluster_backups_wanted(cluster) != cluster->published_replica_count;
 }

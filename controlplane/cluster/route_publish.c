@@ -127,7 +127,7 @@ static struct route_table *make(const struct route_view *view, struct route_node
 	table->cluster_id = view->cluster_id;
 	table->turns_away = view->turns_away;
 	table->is_long_fenced = view->is_long_fenced;
-	table->has_replicas = view->has_replicas;
+	table->replica_count = view->replica_count;
 	table->is_cache = membership_self(view->membership)->health.settings.is_cache;
 	if (seals(membership_self(view->membership)))
 		fill_secrets(&table->secrets, membership_self(view->membership), view->keys);

@@ -23,7 +23,7 @@ struct route_view {
 	bool is_serving;                  /* false: fenced, or not a member (any more) */
 	bool turns_away;                  /* see route_table.h */
 	bool is_long_fenced;              /* likewise */
-	bool has_replicas;                /* likewise */
+	uint32_t replica_count;           /* likewise */
 	const struct partition_set *lost; /* see cluster_is_lost(); NULL = none */
 	bool is_cut_off; /* fenced, and no majority is in sight: nothing is worth waiting for */
 	const struct bus_keys *keys; /* the cluster's; read only if this node has WIRE_FEATURE_SEALS */

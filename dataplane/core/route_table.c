@@ -88,7 +88,7 @@ struct route_table *route_table_copy(const struct route_table *table)
 	copy->is_long_fenced = table->is_long_fenced;
 	copy->turns_away = table->turns_away;
 	copy->is_cache = table->is_cache;
-	copy->has_replicas = table->has_replicas;
+	copy->replica_count = table->replica_count;
 	copy->asynchronous_until_ms = table->asynchronous_until_ms;
 	copy->cluster_id = table->cluster_id;
 	copy->secrets = table->secrets;

@@ -47,6 +47,8 @@ struct proxy;
 
 /* One proxy has at most so many datagrams in use. */
 #define PROXY_DATAGRAMS_MAX 1024u
+/* While over half of them are in use, a command that asks many owners makes so many requests. */
+#define PROXY_CROWDED_REQUESTS_MAX 8u
 
 /* This index marks the control thread's proxy. Its callers want to know soon, so a RETRY does not
  * extend a deadline. Without replicas, it does not wait for a key that has no owner.
@@ -267,6 +269,14 @@ bool proxy_is_full(const struct proxy *proxy);
 
 /* Whether more than half of the datagrams are in use. */
 bool proxy_is_crowded(const struct proxy *proxy);
+
+/* Whether a caller that has 'open_count' requests open should wait for their answers before it
+ * makes more. A command that asks many owners at once thus leaves datagrams to other clients.
+ */
+static inline bool proxy_has_given_share(const struct proxy *proxy, uint32_t open_count)
+{
+	return open_count >= PROXY_CROWDED_REQUESTS_MAX && proxy_is_crowded(proxy);
+}
 
 /* Returns the request's key, which is valid until proxy_request_end(). */
 const uint8_t *proxy_request_key(const struct proxy_request *request, uint32_t *size);

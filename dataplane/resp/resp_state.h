@@ -363,7 +363,9 @@ struct resp_session {
 		uint32_t all;
 		/* No WAIT has found the writes to these partitions at all their replicas. */
 		uint32_t unconfirmed;
-		/* The first of those began at this time. With 0, the next write clears them. */
+		/* An earlier WAIT has found all other writes at so many replicas. */
+		uint32_t confirmed_count;
+		/* The first unconfirmed write began at this time. With 0, the next write clears 'unconfirmed'. */
 		uint64_t since_ms;
 	} writes;
 };

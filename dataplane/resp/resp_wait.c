@@ -7,7 +7,7 @@
 #include "dataplane/resp/resp_wait.h"
 
 #define TIMEOUT_MS_MAX 60000
-#define REQUESTS_MAX 8u
+#define REQUESTS_MAX 64u
 /* The pause after a pass is a quarter of the time waited so far, up to this. */
 #define PAUSE_MS_MAX UINT64_C(100)
 /* A WAIT that has enough replicas waits so long for the others. */
@@ -90,11 +90,20 @@ struct resp_reply resp_wait_begin(struct resp_session *session, const struct res
 	wait->timeout_ms = timeout_ms ? RTE_MIN(timeout_ms, TIMEOUT_MS_MAX) : TIMEOUT_MS_MAX;
 	if (wanted_count <= 0)
 		wait->timeout_ms = LAGGING_MS;
-	wait->filter = session->writes.all ? session->writes.all : WIRE_FILTER_ALL;
 	slot = resp_session_add(session, RESP_SLOT_WAIT);
 	slot->wait = wait;
 	front_slot_hold(&session->front, &slot->front);
 	return resp_nothing();
+}
+
+/* Returns the filter of the partitions to ask about. Earlier writes are left out if a WAIT has found
+ * them at all configured replicas, because they can then not lower the count.
+ */
+static uint32_t choose_filter(const struct resp_writes *writes, const struct route_table *route)
+{
+	if (writes->unconfirmed != 0 && writes->confirmed_count >= route->replica_count)
+		return writes->unconfirmed;
+	return writes->all ? writes->all : WIRE_FILTER_ALL;
 }
 
 /* Lists the workers to ask. Returns false if an unconfirmed write may have been lost. */
@@ -102,6 +111,7 @@ static bool find_owners(struct resp_wait *wait, const struct route_table *route)
 {
 	const struct resp_writes *writes = &wait->session->writes;
 
+	wait->filter = choose_filter(writes, route);
 	wait->route_serial = route->serial;
 	wait->owner_count = wait->next = 0;
 	wait->paused_until_ms = 0;
@@ -146,7 +156,8 @@ static void ask_owners(struct resp_wait *wait)
 		op.key = front->host->partition_keys[owner->partition];
 		op.value_size = wire_keys_write(value, &question);
 		request->caller = wait;
-		if (!proxy_ask_alone(front->host->proxy, request, &op, 0))
+		if (proxy_has_given_share(front->host->proxy, wait->asked_count) ||
+		    !proxy_ask_alone(front->host->proxy, request, &op, 0))
 			return;
 		front_session_await(front);
 		wait->asked_count++;
@@ -179,9 +190,10 @@ static struct resp_reply end_pass(struct resp_wait *wait, uint64_t now_ms, bool 
 {
 	const uint64_t waited_ms = now_ms - wait->began_ms;
 	struct resp_writes *writes = &wait->session->writes;
-	const bool may_grow =
-		waited_ms < LAGGING_MS && front_route(wait->session->front.host)->has_replicas;
-	uint32_t count = UINT32_MAX;
+	const uint32_t count_max = front_route(wait->session->front.host)->replica_count;
+	const bool may_grow = waited_ms < LAGGING_MS && count_max > 0;
+	/* An owner also counts the target of a migration, which only replaces another copy. */
+	uint32_t count = count_max;
 	bool is_complete = true;
 
 	for (uint32_t i = 0; i < wait->owner_count; i++) {
@@ -189,7 +201,7 @@ static struct resp_reply end_pass(struct resp_wait *wait, uint64_t now_ms, bool 
 		is_complete &= wait->owners[i].is_complete;
 	}
 	if (is_complete && count > 0)
-		*writes = (struct resp_writes){ .all = writes->all };
+		*writes = (struct resp_writes){ .all = writes->all, .confirmed_count = count };
 	if (is_late || (count >= wait->wanted_count && (is_complete || !may_grow)))
 		return resp_integer(count);
 	wait->next = 0;
@@ -218,6 +230,7 @@ struct resp_reply resp_wait_run(struct resp_wait *wait)
 	take_answers(wait, is_late);
 	if ((is_first || wait->route_serial != route->serial) && !find_owners(wait, route)) {
 		wait->session->writes.since_ms = 0;
+		wait->session->writes.confirmed_count = 0;
 		return resp_integer(0);
 	}
 	if (is_late || wait->next == wait->owner_count)

@@ -44,6 +44,14 @@ test_wait_counts_the_replicas_that_answer() {
 	expect_match "WAIT through a restart and a crash" "$(cat "$WORK/wait")" '^[0-9]+ writes$'
 }
 
+test_wait_follows_a_change_of_the_copies() {
+	resp_cluster
+	ctl a cluster copies 3 >/dev/null
+	wait_until 60 replies_with 2 wait 2 100
+	ctl a cluster copies 2 >/dev/null
+	wait_until 60 replies_with 1 wait 2 100
+}
+
 test_wait_doubts_a_failover_with_asynchronous_replication() {
 	resp_cluster --set cluster.acknowledge=local
 	{

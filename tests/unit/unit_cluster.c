@@ -60,6 +60,7 @@ void unit_cluster_publish(struct unit_cluster *cluster, uint32_t node)
 	table->map_version = ++cluster->map_versions[node];
 	table->turns_away = cluster->turns_away[node];
 	table->keeps_copies = cluster->keeps_copies;
+	table->replica_count = cluster->replica_count;
 	table->features |= cluster->keeps_copies ? WIRE_FEATURE_COPIES : 0;
 	memcpy(table->owners, cluster->owners[node], sizeof(cluster->owners[node]));
 	memcpy(table->epochs, cluster->epochs[node], sizeof(cluster->epochs[node]));

@@ -47,6 +47,7 @@ struct unit_cluster {
 	bool is_lost[UNIT_CLUSTER_NODES_MAX]; /* no other node has a session with it */
 	bool turns_away[UNIT_CLUSTER_NODES_MAX]; /* see route_table.h */
 	bool keeps_copies; /* all routes say so; the cores have to be prepared for it */
+	uint32_t replica_count; /* The routes get this number. */
 	/* Of each node. Two nodes that have keys seal, from the next unit_cluster_publish() on. */
 	struct peer_secrets secrets[UNIT_CLUSTER_NODES_MAX];
 

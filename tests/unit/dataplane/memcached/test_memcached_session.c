@@ -268,7 +268,7 @@ static void a_lost_partition_costs_no_wait(void)
 	route->is_cache = true;
 	sprintf(output, "VALUE %s 0 1\r\nx\r\nEND\r\n", other);
 	talk(story, input, output);
-	route->has_replicas = true;
+	route->replica_count = 1;
 	talk(story, input, output);
 	sprintf(input,
 		"set %s 0 0 1\r\nx\r\nms %s 1\r\nx\r\nmg %s v\r\nincr %s 1\r\ntouch %s 1\r\n", key,

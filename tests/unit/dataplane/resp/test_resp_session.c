@@ -239,7 +239,7 @@ static void a_cache_misses_but_no_write_pretends(void)
 	story->cluster.nodes[0].route->is_cache = true;
 	check(story, "GET k\nSTRLEN k\nTTL k\nSET k v NX\nGETDEL k\nWATCH k\nMULTI\nEXEC\n",
 	      "$-1 :0 :-2 -TRYAGAIN ~-TRYAGAIN ~-TRYAGAIN ~-EXECABORT ~");
-	story->cluster.nodes[0].route->has_replicas = true;
+	story->cluster.nodes[0].route->replica_count = 1;
 	check(story, "GET k\nHGETALL k\nEXISTS k\n", "-TRYAGAIN ~-TRYAGAIN ~-TRYAGAIN ~");
 	end(story);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* WAIT counts only replicas that have the writes. The owner answers writes before its replica has them. */
 #include "dataplane/replication/replication_core.h"
+#include "dataplane/resp/resp_wait.h"
 #include "tests/unit/dataplane/resp/resp_story.h"
 
 #define OWNER 1u
@@ -56,6 +57,7 @@ static struct story *begin_with_replica(void)
 	struct story *story = begin(3, 1);
 
 	deaf_node = NOBODY;
+	story->cluster.replica_count = 1;
 	story->cluster.decide = decide;
 	story->cluster.keeps_copies = true;
 	for (uint32_t i = OWNER; i <= REPLICA; i++)
@@ -103,6 +105,31 @@ static void each_written_partition_counts(void)
 	}
 }
 
+/* The partition of "a" has no replica, so a WAIT that asks about it replies 0. */
+static void confirmed_writes_are_not_asked_about_again(void)
+{
+	struct story *story = begin_with_replica();
+
+	story->resp.writes.all |=
+		wire_filter_of(wire_partition_of("a", 1, UNIT_CLUSTER_PARTITIONS));
+	check_soon(story, "SET k 1\nWAIT 1 50\nSET k 2\nWAIT 1 50\n", "+OK :1 +OK :1 ");
+	check_soon(story, "WAIT 1 50\nSET k 3\nWAIT 1 50\n", ":0 +OK :1 ");
+	/* The earlier writes were found at one replica, which is too few from now on. */
+	story->cluster.nodes[0].route->replica_count = 2;
+	check_soon(story, "SET k 4\nWAIT 1 50\n", "+OK :0 ");
+	end(story);
+}
+
+/* With one configured copy, a second one can only be the target of a migration. */
+static void a_copy_beyond_the_configured_ones_does_not_count(void)
+{
+	struct story *story = begin_with_replica();
+
+	story->cluster.nodes[0].route->replica_count = 0;
+	check_soon(story, "SET k 1\nWAIT 1 50\nWAIT 0 0\n", "+OK :0 :0 ");
+	end(story);
+}
+
 /* Raises the epoch by two, of which the session's node knows so many to be 'successions'. */
 static void change_owner_twice(struct story *story, uint32_t successions, bool was_asynchronous)
 {
@@ -147,6 +174,8 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_replica_counts_when_it_has_acknowledged),
 		UNIT_TEST(each_written_partition_counts),
+		UNIT_TEST(confirmed_writes_are_not_asked_about_again),
+		UNIT_TEST(a_copy_beyond_the_configured_ones_does_not_count),
 		UNIT_TEST(a_new_owner_may_lack_a_write),
 		UNIT_TEST(a_closed_connection_frees_its_wait),
 		{ NULL, NULL },
