@@ -106,6 +106,9 @@ static uint16_t minute_of(uint64_t at_ms)
 	return minute == SLOT_MINUTE_NEVER ? UINT16_MAX : minute;
 }
 
+/* Items that are counted otherwise than most. */
+#define ITEM_UNUSUAL (ITEM_TOMBSTONE | ITEM_LARGE)
+
 static __attribute__((noinline)) void note_expiry(struct partition *partition,
 						  const struct item *item, const struct item *old)
 {
@@ -113,17 +116,24 @@ static __attribute__((noinline)) void note_expiry(struct partition *partition,
 
 	if (old && item_has_expiry(old) && item_expires_at_ms(old) <= item_expires_at_ms(item))
 		return;
+	/* count_item() does this for a new key and for an unusual item. */
+	if (old && !(item_flags(item) & ITEM_UNUSUAL))
+		database_keys_note_expiry(&partition->databases.keys[database_of(item)], item);
 	*partition_minute_at(partition, item->slot) = minute_of(item_expires_at_ms(item));
 	if (!space->has_minutes)
 		__atomic_store_n(&space->has_minutes, true, __ATOMIC_RELAXED);
 }
 
-/* Items that are counted otherwise than most. */
-#define ITEM_UNUSUAL (ITEM_TOMBSTONE | ITEM_LARGE)
-
 /* In these two functions, 'count' is 1, or -1 when the item goes. */
-static void count_item(struct partition *partition, const struct item *item, uint64_t count)
+static inline void count_item(struct partition *partition, const struct item *item, uint64_t count)
 {
+	struct database_keys *keys = &partition->databases.keys[database_of(item)];
+
+	if (unlikely(keys->count == 0))
+		__atomic_store_n(&keys->expires_first_ms, UINT64_MAX, __ATOMIC_RELAXED);
+	if (count == 1)
+		database_keys_note_expiry(keys, item);
+	counter_add(&keys->count, count);
 	counter_add(&partition->items, count);
 	if (unlikely(database_item_is_script(item)))
 		counter_add(&partition->scripts, count);
@@ -140,7 +150,6 @@ static void count_unusual(struct partition *partition, const struct item *item, 
 		counter_add(&partition->parts, count);
 		return;
 	}
-	partition->databases.present |= 1u << database_of(item);
 	counter_add(&partition->manifests, count);
 	count_item(partition, item, count);
 	counter_add(&partition->item_bytes,
@@ -153,7 +162,6 @@ static void count_in(struct partition *partition, const struct item *item)
 		count_unusual(partition, item, 1);
 		return;
 	}
-	partition->databases.present |= 1u << database_of(item);
 	count_item(partition, item, 1);
 	counter_add(&partition->item_bytes, item_payload_size(item));
 	counter_add(&partition->digest, version_digest(item->version));
@@ -237,10 +245,8 @@ void partition_slot_release(struct partition *partition, const struct item *item
 {
 	partition_slot_return(partition, item->slot);
 	count_out(partition, item);
-	if (is_empty(partition)) {
-		partition->databases.present = 0;
+	if (is_empty(partition))
 		partition_forget_slots(partition);
-	}
 	if (unlikely(partition->is_watched) && version != 0)
 		tell_removed(partition, item, version);
 }
@@ -292,7 +298,8 @@ void partition_flush(struct partition *partition, uint64_t version, uint64_t at_
 	set_flushed(partition, version, at_ms);
 	if (at_ms == 0) {
 		partition->is_flushing = true;
-		partition->databases.present = 0;
+		for (uint32_t i = 0; i <= DATABASE_COUNT; i++)
+			__atomic_store_n(&partition->databases.keys[i].count, 0, __ATOMIC_RELAXED);
 		counter_add(&partition->tombstones, partition->items + partition->parts);
 		counter_subtract(&partition->items, partition->items);
 		counter_subtract(&partition->item_bytes, partition->item_bytes);
@@ -381,7 +388,6 @@ static void forget_writes(struct partition *partition)
 void partition_reopen_copy(struct partition *partition)
 {
 	assert(partition->is_copy && !partition->is_flushing);
-	partition->databases.present = partition_present_databases(partition);
 	forget_writes(partition);
 	partition_begin_merging(partition);
 }

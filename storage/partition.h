@@ -19,6 +19,9 @@
  */
 struct partition;
 
+/* The struct takes at most so many bytes, with the counters of its databases. */
+#define PARTITION_STATE_SIZE_MAX 1024u
+
 struct partition_stats {
 	uint64_t items;        /* without the parts of large values */
 	/* Users see this number, which leaves stored scripts out. 'items' has them, because copies compare it. */

@@ -2,6 +2,9 @@
 /* One version for each database, and one scan for all. */
 #include "storage/partition_databases.h"
 
+#include <sys/param.h>
+
+#include "storage/base/counter.h"
 #include "storage/partition_export.h"
 #include "storage/partition_layout.h"
 #include "storage/partition_listener.h"
@@ -18,7 +21,27 @@ static uint32_t unswept_of(const struct partition *partition)
 
 uint32_t partition_present_databases(const struct partition *partition)
 {
-	return partition->databases.present | partition->databases.unseen;
+	uint32_t present = 0;
+
+	for (uint32_t i = 0; i <= DATABASE_COUNT; i++)
+		present |= (uint32_t)(partition->databases.keys[i].count > 0) << i;
+	return present;
+}
+
+struct database_count partition_count_database(const struct partition *partition, uint32_t database,
+					       uint64_t now_ms)
+{
+	const struct database_keys *keys = &partition->databases.keys[database];
+	const uint64_t flush_at_ms = partition_flush_at_ms(partition);
+	const uint64_t former_ms = __atomic_load_n(&partition->former_clock_ms, __ATOMIC_RELAXED);
+	struct database_count found = { .count = (uint32_t)counter_read(&keys->count) };
+
+	if (found.count == 0)
+		return found;
+	found.may_include_expired = counter_read(&keys->expires_first_ms) <= MAX(now_ms, former_ms);
+	found.may_include_flushed = (unswept_of(partition) >> database & 1) ||
+				    (flush_at_ms != 0 && flush_at_ms <= now_ms);
+	return found;
 }
 
 void partition_flush_database(struct partition *partition, const struct record *record)
@@ -77,7 +100,6 @@ static void end_scan(struct partition_databases *databases)
 		unswept |= (uint32_t)(databases->flushed[i] > databases->scan_version) << i;
 	__atomic_store_n(&databases->unswept, unswept, __ATOMIC_RELAXED);
 	databases->scan_version = 0;
-	databases->unseen = 0;
 }
 
 uint32_t partition_next_hidden(struct partition *partition, uint32_t slot_max, struct item **items)
@@ -87,8 +109,6 @@ uint32_t partition_next_hidden(struct partition *partition, uint32_t slot_max, s
 
 	if (databases->scan_version == 0) {
 		databases->scan_version = partition_version(partition);
-		databases->unseen |= databases->present;
-		databases->present = 0;
 		partition_scan_open(partition, &databases->scan);
 	}
 	if (partition_scan_is_done(&databases->scan)) {
@@ -104,8 +124,6 @@ uint32_t partition_next_hidden(struct partition *partition, uint32_t slot_max, s
 			continue;
 		if (partition_hides(partition, items[i]))
 			items[hidden++] = items[i];
-		else if (!(item_flags(items[i]) & (ITEM_PART | ITEM_TOMBSTONE)))
-			databases->present |= 1u << database_of(items[i]);
 	}
 	return hidden;
 }

@@ -80,6 +80,7 @@ struct partition {
 };
 
 static_assert(offsetof(struct partition, tombstones) == 64, "one cache line for writes");
+static_assert(sizeof(struct partition) <= PARTITION_STATE_SIZE_MAX, "the memory plan counts it");
 
 /* After 'export' or 'listener' has changed. */
 static inline void partition_note_watchers(struct partition *partition)

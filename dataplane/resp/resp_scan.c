@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Implements SCAN, KEYS, DBSIZE, FLUSHDB and FLUSHALL, which visit the partitions of the whole
  * cluster. A visit reads one partition page by page. Positions are valid only at one owner, so a
- * visit begins again when the partition has moved.
+ * visit begins again when the partition has moved. A count or flush of a partition usually takes
+ * one short request, so these commands visit many partitions at once, in shared datagrams.
  *
  * It runs on the thread that serves the connection.
  */
@@ -12,8 +13,10 @@
 #include "dataplane/resp/resp_redirect.h"
 #include "dataplane/resp/resp_wait.h"
 
-#define VISITS_MAX 8u
-#define PAGE_KEYS_MAX 64u
+/* So many requests for a page, and so many short requests, are under way at once. */
+#define PAGE_REQUESTS_MAX 16u
+#define SHORT_REQUESTS_MAX 256u
+#define PAGE_KEYS_MAX 1024u
 #define SHORT_PATTERN_SIZE 32u
 #define RESTARTS_MAX 100u
 #define SCAN_COUNT_DEFAULT 10
@@ -24,6 +27,8 @@
  * work of the partition's owner, and limits the requests in one turn.
  */
 #define PAGE_NS 10000u
+/* A short request is charged as so much time. */
+#define SHORT_NS 1000u
 
 /* SCAN's cursor has 53 bits, which JavaScript's numbers hold: epoch 13 | position 28 | partition 12
  */
@@ -51,7 +56,8 @@ struct visit {
 	 */
 	uint32_t done_size;
 	uint32_t keys_size;
-	uint8_t keys[WIRE_KEYS_PAGE_SIZE_MAX];
+	/* SCAN and KEYS have room for a page here, which lies behind the scan's visits. */
+	uint8_t *keys;
 };
 
 struct resp_scan {
@@ -82,6 +88,11 @@ struct resp_scan {
 };
 
 /* ---- creating and destroying ---- */
+
+static bool lists_keys(uint8_t verb)
+{
+	return verb <= RESP_KEYS;
+}
 
 static uint8_t take_answer(void *context, struct proxy_request *request)
 {
@@ -157,7 +168,7 @@ static struct resp_reply read_command(struct resp_scan *scan, const struct resp_
 	if (scan->verb >= RESP_FLUSHDB && host->forbids_flush)
 		return resp_refusal(FRONT_REFUSAL_FORBIDDEN,
 				    "NOPERM flushing is switched off by tcp.flush_all");
-	if (scan->verb <= RESP_KEYS && host->forbids_listing)
+	if (lists_keys(scan->verb) && host->forbids_listing)
 		return resp_refusal(FRONT_REFUSAL_FORBIDDEN,
 				    "NOPERM listing keys is switched off by tcp.list_keys");
 	if (scan->verb == RESP_SCAN)
@@ -171,14 +182,19 @@ static struct resp_reply read_command(struct resp_scan *scan, const struct resp_
 	return resp_nothing();
 }
 
-static uint32_t visit_count_of(const struct resp_command *command)
+static uint32_t visit_count_of(uint8_t verb)
 {
-	return command->rule->verb == RESP_SCAN ? 1 : VISITS_MAX;
+	if (!lists_keys(verb))
+		return SHORT_REQUESTS_MAX;
+	return verb == RESP_SCAN ? 1 : PAGE_REQUESTS_MAX;
 }
 
 size_t resp_scan_size(const struct resp_command *command)
 {
-	return sizeof(struct resp_scan) + visit_count_of(command) * sizeof(struct visit);
+	const uint8_t verb = command->rule->verb;
+	const size_t page_size = lists_keys(verb) ? WIRE_KEYS_PAGE_SIZE_MAX : 0;
+
+	return sizeof(struct resp_scan) + visit_count_of(verb) * (sizeof(struct visit) + page_size);
 }
 
 uint64_t resp_scan_held_size(const struct resp_scan *scan)
@@ -202,7 +218,10 @@ struct resp_reply resp_scan_create(struct resp_session *session, const struct re
 	scan->front = &session->front;
 	scan->verb = command->rule->verb;
 	scan->database = session->database;
-	scan->visit_count = visit_count_of(command);
+	scan->visit_count = visit_count_of(scan->verb);
+	for (size_t i = 0; lists_keys(scan->verb) && i < scan->visit_count; i++)
+		scan->visits[i].keys =
+			(uint8_t *)&scan->visits[scan->visit_count] + i * WIRE_KEYS_PAGE_SIZE_MAX;
 	scan->keys_left = INT64_MAX;
 	scan->pattern = (struct resp_word){ (const uint8_t *)"*", 1 };
 	error = read_command(scan, command);
@@ -364,6 +383,12 @@ static void move_on(struct resp_scan *scan, struct visit *visit)
 
 /* ---- requests ---- */
 
+/* Returns whether the visit's next request is a flush, or the first one of a count. */
+static bool needs_short_request(const struct resp_scan *scan, const struct visit *visit)
+{
+	return !lists_keys(scan->verb) && visit->position == 0;
+}
+
 static void ask_page(struct resp_scan *scan, struct visit *visit)
 {
 	const struct front_host *host = scan->front->host;
@@ -384,8 +409,31 @@ static void ask_page(struct resp_scan *scan, struct visit *visit)
 		op.value_size = wire_keys_write(host->scratch, &scan->selection);
 	}
 	visit->request.caller = scan;
-	if (proxy_ask_alone(host->proxy, &visit->request, &op, 0))
+	if (needs_short_request(scan, visit)
+		    ? proxy_ask(host->proxy, visit->partition, &visit->request, &op)
+		    : proxy_ask_alone(host->proxy, &visit->request, &op, 0))
 		front_session_await(scan->front);
+}
+
+/* Makes the next requests of the open visits, and charges the session for them. */
+static void ask_pages(struct resp_scan *scan)
+{
+	struct front_session *front = scan->front;
+	uint64_t page_count = 0, short_count = 0;
+
+	for (struct visit *visit = scan->visits; visit < scan->visits + scan->visit_count;
+	     visit++) {
+		const bool is_short = needs_short_request(scan, visit);
+
+		if (proxy_has_given_share(front->host->proxy, front->open_count))
+			break;
+		if (!visit->is_open || (!is_short && page_count == PAGE_REQUESTS_MAX))
+			continue;
+		ask_page(scan, visit);
+		short_count += is_short;
+		page_count += !is_short;
+	}
+	front_time_count(front, page_count * PAGE_NS + short_count * SHORT_NS);
 }
 
 /* ---- the reply ---- */
@@ -441,12 +489,7 @@ struct resp_reply resp_scan_run(struct resp_scan *scan)
 		return conclude(scan);
 	if (!front_time_ask(front, front_waker_of_slot(front)))
 		return resp_nothing();
-	front_time_count(front, (uint64_t)scan->visit_count * PAGE_NS);
-	for (struct visit *visit = scan->visits; visit < scan->visits + scan->visit_count;
-	     visit++) {
-		if (visit->is_open)
-			ask_page(scan, visit);
-	}
+	ask_pages(scan);
 	if (front->open_count > 0)
 		scan->starved_ms = 0;
 	else if (scan->starved_ms == 0)

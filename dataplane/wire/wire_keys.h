@@ -13,7 +13,12 @@
 #define WIRE_KEYS_SIZE 8u
 #define WIRE_KEYS_HEAD_SIZE 12u
 /* The keys of a page take at most this many bytes, including their size bytes. */
-#define WIRE_KEYS_PAGE_SIZE_MAX 2048u
+#define WIRE_KEYS_PAGE_SIZE_MAX 8192u
+/* A request for at most so many keys gets a short page. Nodes of earlier releases ask for no more
+ * keys, and refuse a longer page.
+ */
+#define WIRE_KEYS_SHORT_COUNT_MAX 64u
+#define WIRE_KEYS_SHORT_SIZE_MAX 2048u
 
 #define WIRE_KEYS_COUNT_MASK 0x3fffu
 
@@ -67,6 +72,14 @@ static inline struct wire_keys wire_keys_read(const uint8_t *value, uint32_t siz
 		value + WIRE_KEYS_SIZE,
 		wire_get_u16(value + 4) & (WIRE_KEYS_STRINGS | WIRE_KEYS_HASHES)
 	};
+}
+
+/* Returns how many bytes the keys in the reply to this request may take. */
+static inline uint32_t wire_keys_page_size_max(struct wire_keys keys)
+{
+	if (keys.count_max > WIRE_KEYS_SHORT_COUNT_MAX)
+		return WIRE_KEYS_PAGE_SIZE_MAX;
+	return keys.count_max > 0 ? WIRE_KEYS_SHORT_SIZE_MAX : 0;
 }
 
 static inline void wire_keys_page_write(uint8_t *value, const struct wire_keys_page *page)

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Flushes Redis' database 1 beside database 0. Usage: databases.py HOST rounds|once|full FOLDER
+"""Flushes Redis' database 1 beside database 0. Usage: databases.py HOST rounds|once|full|listings FOLDER
 
     rounds   fills, flushes and checks until FOLDER/stop exists
     once     does one such round
     full     fills a store, and writes right after the flush
+    listings stores many long keys, and counts, lists and flushes them at each of three nodes
 """
 import itertools
 import pathlib
@@ -54,8 +55,26 @@ def full() -> None:
     assert set(replies := FLUSHED.ask_all([("SET", i, bytes(1000)) for i in range(1000)])) == {OK}, set(replies)
 
 
+def listings() -> None:
+    keys = {b"%0200d" % number for number in range(20000)}
+    for node in (1, 2, 3):
+        link = Link(f"127.0.0.{node}:6379")
+        assert link.ask("SELECT", 1) == OK
+        assert set(link.ask_all([("SET", key, 1) for key in keys])) == {OK}
+        assert link.number("DBSIZE") == len(keys)
+        assert sorted(link.ask("KEYS", "*").split()[2::2]) == sorted(keys)
+        cursor, found = b"", set()
+        while cursor != b"0":
+            lines = link.ask("SCAN", cursor or 0, "COUNT", 1000).split()
+            cursor = lines[2]
+            found |= set(lines[5::2])
+        assert found == keys
+        assert link.ask("FLUSHDB") == OK and link.number("DBSIZE") == 0
+        assert link.ask("SELECT", 0) == OK and link.number("DBSIZE") == KEYS
+
+
 assert FLUSHED.ask("SELECT", 1) == EMPTY.ask("SELECT", 2) == OK
 KEPT_KEYS = fill(KEPT, 0)
-(full if sys.argv[2] == "full" else rounds)()
+{"full": full, "listings": listings}.get(sys.argv[2], rounds)()
 assert insist(KEPT, "EXISTS", *KEPT_KEYS) == b":%d\r\n" % KEYS
 assert bytes(100000) in insist(KEPT, "GET", KEPT_KEYS[0])

@@ -9,7 +9,7 @@
 
 NODE_DEFAULTS+=(--set resp.several_keys=on) # for MSET
 
-# databases HOST once|full
+# databases HOST once|full|listings
 databases() {
 	in_net a python3 "$HERE/databases.py" "$1" "$2" "$WORK" >"$WORK/output" 2>&1 || fail "databases.py $*"
 }
@@ -39,6 +39,7 @@ test_a_flush_works_beside_the_last_release() {
 	resp_node 3 --set cluster.copies=2
 	wait_until 20 has_share n3
 	wait_until 60 is_safe
+	databases 127.0.0.1 listings
 	databases 127.0.0.1 once
 	start_client databases python3 "$HERE/databases.py" 127.0.0.2 rounds "$WORK"
 	move_and_kill databases
