@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Runs the commands for hashes on a key's working copy. Each command unpacks the hash into a list
- * of borrowed fields, and a write packs that list anew. Fields keep their order.
+/* Runs the commands for hashes on a key's working copy. A command unpacks fields into a list that
+ * borrows their bytes, and a write packs that list anew. Fields keep their order.
+ *
+ * A command for a single field unpacks only that one, and a write copies the others as bytes. The
+ * whole hash is then checked once for all commands that share the working copy.
  *
  * It runs on the thread that serves the connection.
  */
@@ -18,6 +21,10 @@ static_assert(BUCKET_COUNT > FIELDS_MAX, "each search ends at a free slot");
 #define MATCH_STEPS_MAX (1u << 23)
 
 struct fields {
+	/* These fields of the hash stay packed. They stand before and behind those of the list. */
+	struct resp_word before, behind;
+	uint32_t packed_count;
+	/* The list has so many fields. */
 	uint32_t count;
 	/* This hash table has open addressing. A bucket holds a field's index plus 1, or 0. */
 	uint16_t buckets[BUCKET_COUNT];
@@ -42,12 +49,12 @@ static void clear(struct fields *fields)
 	memset(fields->buckets, 0, sizeof(fields->buckets));
 }
 
-/* Appends a field to the hash's list. Returns false if the list is full. */
+/* Appends a field to the hash's list. Returns false if the hash is full. */
 static bool add_field(struct fields *fields, struct resp_word name, struct resp_word value)
 {
 	uint32_t at = wire_key_hash(name.at, name.size);
 
-	if (fields->count == FIELDS_MAX)
+	if (fields->packed_count + fields->count == FIELDS_MAX)
 		return false;
 	pair_at(fields, fields->count)[0] = name;
 	pair_at(fields, fields->count)[1] = value;
@@ -80,6 +87,15 @@ static struct resp_word value_of(struct fields *fields, struct resp_word name)
 	return value ? *value : (struct resp_word){ 0 };
 }
 
+/* Reads the name and value at '*at', and moves behind them. Returns false if they are malformed. */
+static inline bool read_field(const uint8_t **at, const uint8_t *end, struct resp_word *name,
+			      struct resp_word *value)
+{
+	name->at = wire_hash_read(at, end, &name->size);
+	value->at = wire_hash_read(at, end, &value->size);
+	return name->at && value->at;
+}
+
 /* Parses a stored hash into 'fields'. Returns false if it is malformed, since a UDP client can
  * store any bytes as a hash.
  */
@@ -88,15 +104,83 @@ static bool unpack(struct fields *fields, struct resp_word packed)
 	const uint8_t *at = packed.at, *end = at ? at + packed.size : NULL;
 
 	clear(fields);
+	fields->before = fields->behind = (struct resp_word){ (const uint8_t *)"", 0 };
+	fields->packed_count = 0;
 	while (at != end) {
 		struct resp_word name, value;
 
-		name.at = wire_hash_read(&at, end, &name.size);
-		value.at = wire_hash_read(&at, end, &value.size);
-		if (!name.at || !value.at || !add_field(fields, name, value))
+		if (!read_field(&at, end, &name, &value) || !add_field(fields, name, value))
 			return false;
 	}
 	return !packed.at || fields->count > 0;
+}
+
+/* Returns the number of fields, or 0 if the bytes are not what pack() would write. That includes a
+ * size with a leading zero, which must not be copied into a reply, because clients may refuse it.
+ */
+static uint16_t count_usual_fields(struct resp_word packed)
+{
+	const uint8_t *at = packed.at, *end = at + packed.size;
+	uint32_t count = 0, size;
+
+	for (; at != end; count++) {
+		const uint8_t *head = at;
+
+		if (count == 2 * FIELDS_MAX || !wire_hash_read(&at, end, &size) ||
+		    (head[1] == '0' && head[2] != '\r'))
+			return 0;
+	}
+	return count % 2 == 0 ? (uint16_t)(count / 2) : 0;
+}
+
+/* Most names of one size differ in their last byte, such as numbered ones. That spares memcmp(). */
+static inline bool is_same_name(struct resp_word a, struct resp_word b)
+{
+	return a.size == b.size && (a.size == 0 || (a.at[a.size - 1] == b.at[a.size - 1] &&
+						    !memcmp(a.at, b.at, a.size)));
+}
+
+/* Lists only the field 'wanted' of a hash with a 'field_count'. If the hash lacks that field, or
+ * 'wanted' is NULL, all fields are in 'before', so that a new one is added at the end.
+ */
+static void unpack_one(struct fields *fields, const struct resp_working_copy *working,
+		       const struct resp_word *wanted)
+{
+	const uint8_t *begin = working->value.at, *end = begin + working->value.size;
+	const uint8_t *at = wanted ? begin : end, *field = at;
+	struct resp_word name = { 0 }, value = { 0 };
+
+	while (at != end && read_field(&at, end, &name, &value) && !is_same_name(name, *wanted))
+		field = at;
+	clear(fields);
+	fields->before = (struct resp_word){ begin, (uint32_t)(field - begin) };
+	fields->behind = (struct resp_word){ at, (uint32_t)(end - at) };
+	fields->packed_count = working->field_count - (uint32_t)(field != at);
+	if (field != at)
+		add_field(fields, name, value);
+}
+
+/* Returns whether the command needs no more than the field that its third word names, if any. */
+static bool needs_one_field_at_most(const struct resp_action *action)
+{
+	if (RESP_VERB(action->verb) & RESP_VERBS(RESP_HKEYS, RESP_HSCAN))
+		return false;
+	return action->word_count <=
+	       (action->verb == RESP_HMGET || action->verb == RESP_HDEL ? 3 : 4);
+}
+
+/* Unpacks the fields that the command needs. Returns false if the hash is malformed. */
+static bool unpack_for(struct fields *fields, const struct resp_action *action,
+		       struct resp_working_copy *working)
+{
+	if (!working->value.at || !needs_one_field_at_most(action))
+		return unpack(fields, working->value);
+	if (working->field_count == 0)
+		working->field_count = count_usual_fields(working->value);
+	if (working->field_count == 0)
+		return unpack(fields, working->value);
+	unpack_one(fields, working, action->word_count > 2 ? &action->words[2] : NULL);
+	return true;
 }
 
 bool resp_hash_is_valid(struct resp_word packed)
@@ -130,16 +214,30 @@ static uint8_t *encode(uint8_t *at, const struct resp_word *words, uint32_t coun
 	return at;
 }
 
+static size_t packed_size(const struct fields *fields)
+{
+	return fields->before.size + encoded_size(fields->words, 2 * fields->count) +
+	       fields->behind.size;
+}
+
+/* Writes all fields in their stored form, and returns their end. */
+static uint8_t *encode_fields(uint8_t *at, const struct fields *fields)
+{
+	at = mempcpy(at, fields->before.at, fields->before.size);
+	at = encode(at, fields->words, 2 * fields->count, false);
+	return mempcpy(at, fields->behind.at, fields->behind.size);
+}
+
 /* Encodes 'fields' as the key's value, or deletes the key if there are none. Returns 'reply', or an
  * error if the hash is too large or memory is lacking.
  */
 static struct resp_reply pack(const struct fields *fields, struct resp_working_copy *working,
 			      struct resp_reply reply)
 {
-	const size_t size = encoded_size(fields->words, 2 * fields->count);
+	const size_t size = packed_size(fields);
 	uint8_t *block;
 
-	if (fields->count == 0) {
+	if (size == 0) {
 		resp_working_copy_set_ttl(working, 0);
 		return reply;
 	}
@@ -150,8 +248,9 @@ static struct resp_reply pack(const struct fields *fields, struct resp_working_c
 	block = resp_working_copy_allocate(working, size);
 	if (!block)
 		return resp_no_memory();
-	encode(block, fields->words, 2 * fields->count, false);
+	encode_fields(block, fields);
 	resp_working_copy_adopt(working, block, size, true);
+	working->field_count = (uint16_t)(fields->packed_count + fields->count);
 	return reply;
 }
 
@@ -162,9 +261,7 @@ static struct resp_reply send_words(const struct resp_action *action,
 				    const struct resp_word *words, uint32_t count)
 {
 	const bool is_resp3 = action->options & RESP_IN_RESP3;
-	const struct resp_reply head = action->verb == RESP_HGETALL
-					       ? resp_number(RESP_MAP, count / 2)
-					       : resp_number(RESP_ARRAY, count);
+	const struct resp_reply head = resp_number(RESP_ARRAY, count);
 	const char *cursor = action->verb == RESP_HSCAN ? "*2\r\n$1\r\n0\r\n" : "";
 	struct resp_buffer buffer = { 0 };
 	uint8_t *at;
@@ -175,6 +272,23 @@ static struct resp_reply send_words(const struct resp_action *action,
 		return resp_no_memory();
 	at = resp_reply_put(mempcpy(buffer.bytes, cursor, strlen(cursor)), head, is_resp3);
 	buffer.size = (uint32_t)(encode(at, words, count, is_resp3) - buffer.bytes);
+	return resp_reply_of_buffer(working->host, &buffer);
+}
+
+/* Answers HGETALL, whose reply has the fields in their stored form. */
+static struct resp_reply send_all(const struct resp_action *action,
+				  struct resp_working_copy *working, const struct fields *fields)
+{
+	const struct resp_reply head = resp_number(RESP_MAP, fields->packed_count + fields->count);
+	struct resp_buffer buffer = { 0 };
+	uint8_t *at;
+
+	buffer.bytes =
+		resp_working_copy_allocate(working, RESP_HEAD_SIZE_MAX + packed_size(fields));
+	if (!buffer.bytes)
+		return resp_no_memory();
+	at = resp_reply_put(buffer.bytes, head, action->options & RESP_IN_RESP3);
+	buffer.size = (uint32_t)(encode_fields(at, fields) - buffer.bytes);
 	return resp_reply_of_buffer(working->host, &buffer);
 }
 
@@ -333,7 +447,7 @@ static struct resp_reply add_float(const struct resp_word *words, struct resp_wo
 	if (error.kind != RESP_NOTHING)
 		return error;
 	/* The reply points to the field in the new hash, which outlives this call. */
-	unpack(fields, working->value);
+	unpack_one(fields, working, &words[2]);
 	return resp_string_or_null(value_of(fields, words[2]));
 }
 
@@ -349,7 +463,7 @@ struct resp_reply resp_hash_apply(const struct resp_action *action,
 	if (action->verb == RESP_HMGET && action->word_count - 2 > FIELDS_MAX)
 		return resp_refusal(FRONT_REFUSAL_MISSING,
 				    "ERR a command may name at most 1000 fields");
-	if (!unpack(&fields, working->value))
+	if (!unpack_for(&fields, action, working))
 		return resp_error(
 			"ERR another client has stored this hash in a wrong form: delete it");
 	switch (action->verb) {
@@ -360,9 +474,9 @@ struct resp_reply resp_hash_apply(const struct resp_action *action,
 	case RESP_HSTRLEN:
 		return resp_integer(value_of(&fields, words[2]).size);
 	case RESP_HLEN:
-		return resp_integer(fields.count);
+		return resp_integer(fields.packed_count + fields.count);
 	case RESP_HGETALL:
-		return send_words(action, working, fields.words, 2 * fields.count);
+		return send_all(action, working, &fields);
 	case RESP_HSCAN:
 		return send_matching(action, working, &fields);
 	case RESP_HSET:

@@ -43,6 +43,7 @@ void resp_working_copy_set_ttl(struct resp_working_copy *working, int64_t ttl_ms
 	if (ttl_ms != 0)
 		return;
 	working->value = (struct resp_word){ 0 };
+	working->field_count = 0;
 	working->client_flags = 0;
 	working->is_hash = false;
 }
@@ -68,6 +69,7 @@ void resp_working_copy_set_value(struct resp_working_copy *working, struct resp_
 	if (!working->value.at)
 		resp_working_copy_set_ttl(working, RESP_TTL_NONE);
 	working->value = value;
+	working->field_count = 0;
 	working->is_hash = is_hash;
 	working->has_new_value = true;
 	working->is_changed = true;

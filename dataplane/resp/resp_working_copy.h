@@ -40,6 +40,10 @@ struct resp_working_copy {
 	 * be run again.
 	 */
 	uint32_t missing_size;
+	/* resp_hash.c has found the value to be a hash in its usual form, with so many fields. It is
+	 * 0 until then, and after any change of the value.
+	 */
+	uint16_t field_count;
 	bool is_hash;
 	/* A cache has removed the key after a refused write. Later writes of the same transaction
 	 * are removed too.

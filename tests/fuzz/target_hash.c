@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Packed hashes: commands accept exactly the valid ones, leave only valid ones, and find what they have stored. */
+/* Packed hashes: commands accept exactly the valid ones, leave only valid ones, and find what they have stored.
+ * Unpacking one field gives the same results as unpacking all.
+ */
 #include <stdlib.h>
 
 #include "dataplane/resp/resp_command.h"
@@ -23,19 +25,61 @@ static struct resp_reply run(struct resp_working_copy *image, const char *name,
 	return reply.kind == RESP_NOTHING ? resp_action_apply(&action, image) : reply;
 }
 
+static bool is_same_reply(struct resp_reply a, struct resp_reply b)
+{
+	static uint8_t bytes[2][4u << 20];
+	const size_t size = (size_t)(resp_reply_put(bytes[0], a, false) - bytes[0]);
+
+	return resp_reply_put(bytes[1], b, false) == bytes[1] + size &&
+	       memcmp(bytes[0], bytes[1], size) == 0;
+}
+
+/* Runs the command also on a twin whose first size has a leading zero, which is unpacked whole. */
+static struct resp_reply run_with_twin(struct resp_working_copy *image, const char *name,
+				       struct resp_word field, struct resp_word value)
+{
+	const struct resp_word packed = image->value;
+	struct resp_working_copy twin = { .host = image->host, .is_hash = true };
+	struct resp_reply reply, expected;
+	uint8_t *bytes;
+
+	/* One more digit would turn no digits into a size, or make the size too long. */
+	if (packed.size < 3 || packed.at[1] == '\r' ||
+	    !memchr(packed.at, '\r', RTE_MIN(packed.size, WIRE_HASH_DIGITS_MAX + 1u)))
+		return run(image, name, field, value);
+	bytes = malloc(packed.size + 1);
+	FUZZ_CHECK(bytes);
+	memcpy(bytes + 1, packed.at, packed.size);
+	bytes[0] = packed.at[0];
+	bytes[1] = '0';
+	twin.value = (struct resp_word){ bytes, packed.size + 1 };
+	expected = run(&twin, name, field, value);
+	reply = run(image, name, field, value);
+	FUZZ_CHECK(is_same_reply(reply, expected) && image->is_changed == twin.is_changed);
+	FUZZ_CHECK(!twin.is_changed || image->value.size == twin.value.size);
+	FUZZ_CHECK(!twin.is_changed || !twin.value.at ||
+		   resp_word_compare(image->value, twin.value) == 0);
+	resp_reply_replace(image->host, &expected, resp_nothing());
+	front_block_free(image->host, twin.made);
+	free(bytes);
+	return reply;
+}
+
 static void check_commands(struct resp_working_copy *image, struct resp_word field,
 			   struct resp_word value)
 {
 	static const char *const names[] = { "hgetall", "hkeys",   "hvals",   "hmget",
 					     "hstrlen", "hexists", "hincrby", "hincrbyfloat",
-					     "hdel",    "hsetnx" };
+					     "hlen",    "hdel",    "hlen",    "hsetnx",
+					     "hget",    "hlen" };
 	struct resp_reply reply = run(image, "hlen", field, value);
 
 	FUZZ_CHECK((reply.kind == RESP_INTEGER) ==
 		   wire_hash_is_valid(image->value.at, image->value.size));
 	for (size_t i = 0; i < RTE_DIM(names); i++) {
 		image->is_changed = false;
-		resp_reply_replace(image->host, &reply, run(image, names[i], field, value));
+		resp_reply_replace(image->host, &reply,
+				   run_with_twin(image, names[i], field, value));
 		FUZZ_CHECK(!image->is_changed || reply.kind != RESP_ERROR);
 		FUZZ_CHECK(!image->is_changed || !image->value.at ||
 			   wire_hash_is_valid(image->value.at, image->value.size));

@@ -1,0 +1,17 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Prints the times of the Redis commands that are slow by design, for docs/reference/performance.md. As root, after `make`.
+# The cluster is that of `godwitctl init`, with a round trip of 0.5 ms between its nodes. The client has no delay and no TLS.
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/../integration/lib.sh"
+# shellcheck source=tests/integration/resp_lib.sh
+. "$TOP/tests/integration/resp_lib.sh"
+# shellcheck source=tests/integration/production_lib.sh
+. "$TOP/tests/integration/production_lib.sh"
+
+test_slow_uses() {
+	PRODUCTION_PLAIN=1 PRODUCTION_DELAY_US=250 production_form
+	in_net hub env PYTHONPATH="$TOP/tests/integration" python3 "$TOP/tests/bench/slow_uses.py" 10.77.0.1:6379 || fail "slow_uses.py"
+}
+
+run_tests
