@@ -10,6 +10,7 @@ capture_start() {
 	for node in "$@"; do
 		ports+=("data-$node" "control-$node")
 	done
+	: >"$WORK/capture"
 	# The capture needs large socket buffers, also in a case whose programs get the usual ones.
 	LD_PRELOAD="" ip netns exec "$(net_name hub)" python3 -B "$TOP/tests/integration/capture.py" $LOAD_NAME "${ports[@]}" >"$WORK/capture" 2>&1 &
 	CAPTURE=$!

@@ -123,6 +123,7 @@ test_progress_has_the_latency_of_each_second() {
 	local generator
 	net_create a
 	node_start a --set data.address=127.0.0.1/8
+	: >"$WORK/output"
 	in_net a "$BENCH" --server 127.0.0.1 --load 100 --rate 50 --warmup 0.1 --duration 8 --late-share 100 --timeout 5000 >"$WORK/output" 2>&1 &
 	generator=$!
 	wait_until 20 grep -q '^run .* p99' "$WORK/output"

@@ -162,6 +162,7 @@ bad_cable() {
 	ip -n "$(net_name hub)" link add lossy type veth peer name lossy-bridge
 	ip -n "$(net_name hub)" link set lossy up
 	ip -n "$(net_name hub)" link set lossy-bridge master data up
+	: >"$WORK/cable"
 	# no function in between, so that $! is the cable's own number
 	ip netns exec "$(net_name hub)" python3 "$TOP/tests/integration/lossy_link.py" "data-$node" lossy "$@" >"$WORK/cable" &
 	echo $! >>"$WORK/pids"
@@ -217,6 +218,7 @@ hold_copies() {
 	local what=$1 entry=$2
 	shift 2
 	mkfifo "$WORK/go"
+	: >"$WORK/copies"
 	ip netns exec "$(net_name hub)" python3 "$TOP/tests/integration/forwarding.py" "$what" "$(data_address "$entry")" \
 		"$@" <"$WORK/go" >"$WORK/copies" 2>&1 &
 	HOLDER=$!

@@ -109,6 +109,7 @@ test_round_and_round_under_load() {
 # bad_cable_between NET DEVICE BRIDGE_PORT: frames between the two are lost (20 %), doubled and delayed from now on. NET is a namespace of
 # its own that has the other ends of both cables.
 bad_cable() {
+	: >"$WORK/cable-$1"
 	ip netns exec "$(net_name "$1")" python3 "$TOP/tests/integration/lossy_link.py" "$2" "$3" 0.2 0.1 0.2 >"$WORK/cable-$1" &
 	echo $! >>"$WORK/pids"
 	wait_until 10 grep -q ready "$WORK/cable-$1"

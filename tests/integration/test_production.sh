@@ -125,6 +125,7 @@ test_plain_ports_need_no_login_and_the_memory_is_limited() {
 # shortest_trip_us FROM TO: sends numbered datagrams from one network to another, and sets TRIP_US.
 shortest_trip_us() {
 	local program=(python3 "$TOP/tests/integration/numbered_datagrams.py") receiver
+	: >"$WORK/from-$1.log"
 	in_net "$2" "${program[@]}" receive "$(data_address "$2")" >"$WORK/from-$1.log" 2>&1 &
 	receiver=$!
 	wait_until 10 grep -qs ready "$WORK/from-$1.log"

@@ -18,6 +18,7 @@ cable_start() {
 	link_create c eth0 m c0
 	link_create n eth0 m n0
 	in_net c ip address add "$HOST_ADDRESS/24" dev eth0
+	: >"$WORK/cable"
 	# no function in between, so that $! is the cable's own number
 	ip netns exec "$(net_name m)" python3 "$TOP/tests/integration/lossy_link.py" c0 n0 "$@" >"$WORK/cable" &
 	CABLE_PID=$!
