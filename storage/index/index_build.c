@@ -187,6 +187,7 @@ static int create_sections(struct index *index, const struct index_options *opti
 		index_publish(index, &index->sections[i]);
 	}
 	settle_tables(index, 0);
+	index->arrivals_max = UINT64_MAX;
 	index->spare_bytes = index_table_bytes_to_build(index->capacity_min);
 	settle_spare(index);
 	return 0;

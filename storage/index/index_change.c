@@ -78,12 +78,12 @@ struct survey {
 	struct index_section *to_shrink; /* the emptiest one that should, or NULL */
 	uint64_t surplus_places;         /* of all that should shrink */
 	uint64_t spare_bytes;
-	bool lacks_expected; /* A table has to more than double for the announced entries. */
+	uint64_t arrivals_max;
 };
 
 static struct survey survey_sections(struct index *index)
 {
-	struct survey survey = { .fullest = index->sections };
+	struct survey survey = { .fullest = index->sections, .arrivals_max = UINT64_MAX };
 
 	for (uint32_t i = 0; i < index->section_count; i++) {
 		struct index_section *section = &index->sections[i];
@@ -101,8 +101,10 @@ static struct survey survey_sections(struct index *index)
 			capacity_of(section) - RTE_MIN(wanted, capacity_of(section));
 		survey.spare_bytes =
 			RTE_MAX(survey.spare_bytes, bytes_for_next_change(index, section));
-		survey.lacks_expected |=
-			expected_capacity(index, section) / 2 > capacity_of(section);
+		if (expected_capacity(index, section) / 2 > capacity_of(section))
+			survey.arrivals_max =
+				RTE_MIN(survey.arrivals_max,
+					(uint64_t)capacity_of(section) / 2 * index->section_count);
 	}
 	if (index->full && capacity_of(index->full) < index->capacity_max)
 		survey.to_grow = index->full;
@@ -199,7 +201,7 @@ static __rte_noinline void begin_change(struct index *index, uint64_t now_ms)
 	}
 	review_full(index);
 	survey = survey_sections(index);
-	index->lacks_expected = survey.lacks_expected;
+	index->arrivals_max = survey.arrivals_max;
 	__atomic_store_n(&index->spare_bytes, index->is_tight ? 0 : survey.spare_bytes,
 			 __ATOMIC_RELAXED);
 	if (!survey.to_grow && !survey.to_shrink)
@@ -240,6 +242,18 @@ void index_publish(struct index *index, struct index_section *section)
 	rcu_assign_pointer(section->view, &built->changing);
 }
 
+static void end_move(struct index *index, struct index_section *section)
+{
+	struct index_generation *previous = section->previous;
+
+	rcu_assign_pointer(section->view, &section->current->alone);
+	section->previous = NULL;
+	__atomic_store_n(&index->stats.is_growing, false, __ATOMIC_RELAXED);
+	counter_add(&index->stats.grown, previous->table->entry_max < capacity_of(section));
+	index_go_to(index, INDEX_RETIRED);
+	reclaim_retire(index->reclaim, previous, INDEX_ARGUMENT_GENERATION);
+}
+
 /* Entries may have come while a smaller table was built. */
 static void take_built(struct index *index)
 {
@@ -253,6 +267,10 @@ static void take_built(struct index *index)
 	if (index->full == index->changed)
 		index->full = NULL;
 	index_publish(index, index->changed);
+	if (index->changed->previous->table->entry_count == 0) {
+		end_move(index, index->changed);
+		return;
+	}
 	index_go_to(index, INDEX_PUBLISHED);
 	reclaim_retire(index->reclaim, index->changed->current, INDEX_ARGUMENT_VIEW);
 }
@@ -281,18 +299,6 @@ uint64_t index_review_due_ms(const struct index *index, uint64_t now_ms)
 	if (index->expected != 0 || index->is_tight)
 		due_ms = RTE_MIN(due_ms, index->expected_until_ms);
 	return RTE_MAX(due_ms, now_ms + 1);
-}
-
-static void end_move(struct index *index, struct index_section *section)
-{
-	struct index_generation *previous = section->previous;
-
-	rcu_assign_pointer(section->view, &section->current->alone);
-	section->previous = NULL;
-	__atomic_store_n(&index->stats.is_growing, false, __ATOMIC_RELAXED);
-	counter_add(&index->stats.grown, previous->table->entry_max < capacity_of(section));
-	index_go_to(index, INDEX_RETIRED);
-	reclaim_retire(index->reclaim, previous, INDEX_ARGUMENT_GENERATION);
 }
 
 uint32_t index_previous_name(const struct index *index)
@@ -341,7 +347,7 @@ void index_expect(struct index *index, uint64_t entries, bool is_tight)
 	index->is_tight |= is_tight;
 	index->has_arrivals = true;
 	index->surveyed_ms = 0;
-	index->lacks_expected = survey_sections(index).lacks_expected;
+	index->arrivals_max = survey_sections(index).arrivals_max;
 }
 
 void index_note_arrival(struct index *index)
@@ -351,7 +357,8 @@ void index_note_arrival(struct index *index)
 
 bool index_is_about_to_grow(const struct index *index)
 {
-	return (index->lacks_expected || index->full) && index_entry_limit(index) == UINT64_MAX;
+	return (index->stats.entries >= index->arrivals_max || index->full) &&
+	       index_entry_limit(index) == UINT64_MAX;
 }
 
 bool index_is_changing(const struct index *index)

@@ -10,9 +10,14 @@
 
 void index_memory_init(struct index_memory *memory, const char *name, size_t size, size_t page_size)
 {
-	*memory = (struct index_memory){ .socket_id = SOCKET_ID_ANY, .page_size = page_size };
+	const size_t skipped = MAPPING_HUGE_PAGE_SIZE - page_size;
+
+	*memory = (struct index_memory){ .socket_id = SOCKET_ID_ANY,
+					 .size = size,
+					 .page_size = page_size };
 	snprintf(memory->name, sizeof(memory->name), "%s", name);
-	mapping_init(&memory->mapping, mapping_round_up(size, page_size));
+	if (mapping_init(&memory->mapping, skipped + size) == 0)
+		memory->start = memory->mapping.start + skipped;
 }
 
 /* Tables with the same remainder share a heap. */
@@ -27,14 +32,14 @@ static void name_heap(struct index_memory *memory)
 
 static int add_to_heap(struct index_memory *memory)
 {
-	unsigned int pages = (unsigned int)(memory->mapping.size / memory->page_size);
+	unsigned int pages = (unsigned int)(memory->size / memory->page_size);
 
 	name_heap(memory);
 	if (rte_malloc_heap_get_socket(memory->heap) < 0 &&
 	    rte_malloc_heap_create(memory->heap) != 0)
 		return -1;
-	return rte_malloc_heap_memory_add(memory->heap, memory->mapping.start, memory->mapping.size,
-					  NULL, pages, memory->page_size);
+	return rte_malloc_heap_memory_add(memory->heap, memory->start, memory->size, NULL, pages,
+					  memory->page_size);
 }
 
 void index_memory_open(struct index_memory *memory)
@@ -85,7 +90,7 @@ void index_memory_give_up(const struct index_memory *memory, void *start, size_t
 void index_memory_before_free(const struct index_memory *memory)
 {
 	if (memory->mapping.start)
-		mapping_use_huge_pages(memory->mapping.start, memory->mapping.size);
+		mapping_use_huge_pages(memory->start, memory->size);
 }
 
 /* DPDK would log an error for one that has the memory of other tables. */
@@ -106,8 +111,7 @@ void index_memory_fini(struct index_memory *memory)
 		rte_free(memory->plugs[i]);
 	if (memory->socket_id != SOCKET_ID_ANY) {
 		/* should another table have a piece of it after all, the heap keeps it for tables to come */
-		if (rte_malloc_heap_memory_remove(memory->heap, memory->mapping.start,
-						  memory->mapping.size) != 0) {
+		if (rte_malloc_heap_memory_remove(memory->heap, memory->start, memory->size) != 0) {
 			mapping_abandon(&memory->mapping);
 			return;
 		}

@@ -26,14 +26,16 @@
 struct index_memory {
 	int socket_id; /* for rte_hash_parameters and rte_malloc_socket() */
 	struct mapping mapping;
+	uint8_t *start; /* of the part of the mapping that DPDK gets */
+	size_t size;
 	size_t page_size; /* as DPDK is told */
 	char name[32];
 	char heap[32];
 	void *plugs[INDEX_MEMORY_PLUGS]; /* what the table left */
 };
 
-/* Reserves 'size' bytes under the unique 'name', in pages of 'page_size' bytes: huge ones, or any smaller power of two. Never fails:
- * falls back to the EAL's memory.
+/* Reserves 'size' bytes under the unique 'name', in whole pages of 'page_size' bytes: huge ones, or any smaller power of two. The
+ * second page begins a huge one. Never fails: falls back to the EAL's memory.
  */
 void index_memory_init(struct index_memory *memory, const char *name, size_t size,
 		       size_t page_size);

@@ -75,7 +75,8 @@ struct index {
 	uint64_t expected; /* announced entries of each section */
 	bool is_tight;     /* see index_expect() */
 	bool has_arrivals; /* since the last review */
-	bool lacks_expected;
+	/* So many entries fill half of the smallest table that has to more than double for the announced ones. */
+	uint64_t arrivals_max;
 	uint64_t expected_until_ms;
 	uint64_t shrink_ms; /* A table is too large, and may shrink then. Otherwise this is 0. */
 	uint64_t returning_bytes; /* that the items will get from such tables */

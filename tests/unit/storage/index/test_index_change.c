@@ -231,12 +231,26 @@ static void announced_items_find_their_tables(void)
 	announce(&fixture, 20000);
 	turn(&fixture, 1);
 	announce(&fixture, 300000);
-	CU_ASSERT(shard_awaits_table(fixture.shard));
 	CU_ASSERT_EQUAL(settle(&fixture), CAPACITY(19));
-	CU_ASSERT_FALSE(shard_awaits_table(fixture.shard));
 	fill(&fixture, 1000, 301000);
 	CU_ASSERT_EQUAL(settle(&fixture), CAPACITY(19));
 	CU_ASSERT(stats_of(&fixture).index_moved < 1200);
+	fixture_close(&fixture);
+}
+
+static void announced_items_leave_half_of_a_small_table_to_others(void)
+{
+	struct fixture fixture;
+	uint64_t key = 0;
+
+	open_shard(&fixture, 64 * MIB, false, EVICTION_NONE);
+	announce(&fixture, 300000);
+	while (!shard_awaits_table(fixture.shard))
+		CU_ASSERT_EQUAL_FATAL(fixture_put(&fixture, key++, 0), STATUS_OK);
+	CU_ASSERT_EQUAL(key, INDEX_TABLE_ENTRY_MIN / 2 * INDEX_TABLES_MAX);
+	CU_ASSERT_EQUAL(settle(&fixture), CAPACITY(19));
+	CU_ASSERT_FALSE(shard_awaits_table(fixture.shard));
+	CU_ASSERT_EQUAL(stats_of(&fixture).index_moved, key);
 	fixture_close(&fixture);
 }
 
@@ -537,6 +551,7 @@ int main(void)
 		UNIT_TEST(a_move_gives_way_to_requests_and_ends_in_its_share_of_the_time),
 		UNIT_TEST(batches_find_their_keys_in_both_tables),
 		UNIT_TEST(announced_items_find_their_tables),
+		UNIT_TEST(announced_items_leave_half_of_a_small_table_to_others),
 		UNIT_TEST(announced_tables_wait_for_their_entries),
 		UNIT_TEST(no_table_is_built_for_items_that_the_memory_cannot_hold),
 		UNIT_TEST(an_announcement_without_memory_is_forgotten),
