@@ -2,6 +2,7 @@
 """Small items arrive at a node that has never held so many, so its index has to grow. Nothing is warmed up, and nodes are on sockets."""
 import contextlib
 import dataclasses
+import mmap
 import pathlib
 import statistics
 import time
@@ -17,6 +18,7 @@ from benchmark.steps import Load, stepped_load
 KEYS, PARTITIONS = 4_000_000, 64
 JOIN_RATE = 30_000
 POLL_S = 0.05
+NEW_BYTES_PER_KEY = 256  # more than an arrival takes
 
 
 def order(node: Node, path: str) -> None:
@@ -98,10 +100,21 @@ def settled_cpu_ns(nodes: Pair) -> int:
     return sum(cpu_ns(nodes.nodes[name].server.process.pid) for name in "ab")
 
 
+def use_free_pages(size: int) -> None:
+    """A virtual machine may have given its free pages back to its host, which makes their first use twenty times dearer. Otherwise a
+    round would mostly measure how much the source's process has happened to free before it."""
+    with mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE) as memory:
+        memory.madvise(mmap.MADV_HUGEPAGE)
+        for offset in range(0, size, mmap.PAGESIZE):
+            memory[offset] = 1
+
+
 def one_round(run: Run, build: pathlib.Path, arrival: Arrival) -> Figures:
     keys = KEYS // run.fewer_keys
     with loaded(run, build, arrival, keys) as (nodes, load):
-        before_ns, start = settled_cpu_ns(nodes), time.monotonic()
+        before_ns = settled_cpu_ns(nodes)
+        use_free_pages(keys * NEW_BYTES_PER_KEY)
+        start = time.monotonic()
         if arrival.rate:
             load.tell(f"rate {arrival.rate}")
         share = arrival.cause(nodes)
