@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
@@ -13,7 +14,7 @@
 
 #include "storage/base/thread_start.h"
 
-#define REST_MS_MAX 2000
+#define REST_MS_MAX 2000u
 /* The deputy looks for a wanted grace period at this interval while the callback runs. */
 #define DEPUTY_INTERVAL_NS 2000000
 
@@ -93,11 +94,14 @@ static void sleep_us(uint32_t us)
 	clock_nanosleep(CLOCK_MONOTONIC, 0, &pause, NULL);
 }
 
-static void rest(struct bell *bell)
+static void rest(const struct grace_thread_options *options)
 {
+	const uint64_t ms =
+		options->patience_ms ? options->patience_ms(options->context) : UINT64_MAX;
+	struct bell *bell = options->bell;
 	struct pollfd watched = { .fd = bell->fd, .events = POLLIN };
 
-	if (bell_begin_sleep(bell) && poll(&watched, 1, REST_MS_MAX) > 0)
+	if (bell_begin_sleep(bell) && poll(&watched, 1, (int)MIN(ms, REST_MS_MAX)) > 0)
 		bell_read(bell);
 }
 
@@ -115,7 +119,7 @@ static void *grace_main(void *argument)
 		end_wanted_period(thread);
 		/* A pause follows each ring. It bounds the rate of grace periods, and a busy core rings meanwhile without a system call. */
 		if (!has_worked && is_quiet)
-			rest(options->bell);
+			rest(options);
 		else if (!has_worked)
 			sleep_us(options->sleep_us);
 		is_quiet = may_rest && !bell_reset(options->bell);

@@ -28,6 +28,8 @@ struct grace_thread;
 struct grace_thread_options {
 	/* Called each turn; may be NULL. True = there was work: call again without sleep. */
 	bool (*housekeeping)(void *context);
+	/* Returns how long the callback can wait for a ring; may be NULL. No rest lasts over 2 s. */
+	uint64_t (*patience_ms)(void *context);
 	void *context;
 	/* Between turns: bounds the rate of grace periods. 0 = GRACE_SLEEP_US_DEFAULT. */
 	uint32_t sleep_us;

@@ -16,6 +16,9 @@
 #include "storage/memory/item_memory.h"
 
 #define MEASURE_MS 10u
+/* An idle node measures in time for another process that takes so many bytes in a millisecond, but not more often than this. */
+#define GROWTH_PER_MS ((uint64_t)256 << 10)
+#define PATIENCE_MS_MIN 50u
 /* The loan is a multiple of this size, so that small changes cause no eviction. */
 #define STEP_SIZE ((uint64_t)2 << 20)
 /* The loan shrinks to the largest need within such a period. */
@@ -229,6 +232,16 @@ bool memory_gauge_is_exhausted(const struct memory_gauge *gauge)
 bool memory_gauge_is_due(const struct memory_gauge *gauge, uint64_t now_ms)
 {
 	return now_ms >= gauge->settled_ms + MEASURE_MS;
+}
+
+uint64_t memory_gauge_patience_ms(const struct memory_gauge *gauge)
+{
+	const uint64_t used = __atomic_load_n(&gauge->used_bytes, __ATOMIC_RELAXED);
+
+	if (gauge->group_bytes == 0)
+		return UINT64_MAX;
+	return MAX((gauge->limit_bytes - MIN(used, gauge->limit_bytes)) / GROWTH_PER_MS,
+		   PATIENCE_MS_MIN);
 }
 
 /* Returns the loan that keeps the margin free when the items fill all their slabs. */

@@ -53,7 +53,7 @@ struct memory_reading {
 };
 
 /* Returns the last measurement, and wakes the housekeeper for the next. A thread calls this every
- * few milliseconds while it may be filling buffers. So an idle node need not poll.
+ * few milliseconds while it may be filling buffers. So an idle node polls seldom.
  */
 struct memory_reading memory_gauge_ask(struct memory_gauge *gauge);
 
@@ -68,6 +68,9 @@ bool memory_gauge_is_exhausted(const struct memory_gauge *gauge);
 
 /* Whether it is time for memory_gauge_settle() (housekeeper). */
 bool memory_gauge_is_due(const struct memory_gauge *gauge, uint64_t now_ms);
+
+/* Returns how long an idle node may go without a measurement, while other processes may fill its group. */
+uint64_t memory_gauge_patience_ms(const struct memory_gauge *gauge);
 
 /* Measures, and borrows from 'memory' or repays it (housekeeper). 'covered_bytes' are in use beside
  * the slabs, but others have borrowed them already. Returns whether the loan has changed.

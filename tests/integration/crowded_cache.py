@@ -3,7 +3,7 @@
 
     crowded_cache.py fill FOLDER HOST MIB VALUE-SIZE    writes so much to keys that the host owns; FOLDER is that of 'godwitctl init'
     crowded_cache.py burst FOLDER HOST COUNT SIZE GETS  connects so many clients, which then all ask so often for a value and read nothing
-    crowded_cache.py hog FOLDER HOST MIB                takes so much memory at 50 MiB/s, reads from the host, and ends with it
+    crowded_cache.py hog MIB MIB-PER-S                  takes so much memory at that rate, and keeps it
     crowded_cache.py watch FILE GROUP...                keeps in FILE the most MiB that a group could not have reclaimed
 
 Version 1 of control groups counts sockets apart, and does not enforce their sum with the rest. So the watcher adds them.
@@ -12,6 +12,7 @@ import contextlib
 import os
 import pathlib
 import resource
+import signal
 import ssl
 import sys
 import time
@@ -67,15 +68,14 @@ def burst(folder: str, host: str, count: str, value_size: str, gets: str) -> Non
     time.sleep(2)
 
 
-def hog(folder: str, host: str, mib: str) -> None:
-    link = log_in(folder, f"{host}:6380", ssl.create_default_context(cafile=f"{folder}/ca.pem"))
+def hog(mib: str, mib_per_s: str) -> None:
     kept = []
-    for _ in range(int(mib)):
+    start = time.monotonic()
+    while len(kept) < int(mib):
         kept.append(b"h" * (1 << 20))
-        link.ask("GET", "nothing")
-        time.sleep(0.02)
+        time.sleep(max(0, start + len(kept) / int(mib_per_s) - time.monotonic()))
     print("taken", flush=True)
-    link.socket.recv(1)
+    signal.pause()
 
 
 def charged_bytes(group: pathlib.Path) -> int:

@@ -93,9 +93,11 @@ burst() {
 	echo "# burst $1: peak $(cat "$WORK/peak") MiB, data $(data_mib) MiB, $(cat "$WORK/output")"
 }
 
-# hog MIB: another process takes so much memory in the group of the node a.
+# hog MIB [MIB-PER-S]: another process takes so much memory in the group of the node a, which hears nothing of it.
 hog() {
-	(echo $BASHPID >"$GROUP/a/cgroup.procs" && in_net hub python3 -B "$HELPER" hog "$WORK/secrets" 10.77.0.1 "$1" >"$WORK/hog" 2>&1) &
+	: >"$WORK/hog"
+	(echo $BASHPID >"$GROUP/a/cgroup.procs" && exec python3 -B "$HELPER" hog "$1" "${2:-50}" >"$WORK/hog" 2>&1) &
+	echo $! >>"$WORK/pids"
 	wait_until 30 grep -qs taken "$WORK/hog"
 }
 
@@ -154,6 +156,15 @@ test_owners_evict_for_a_backup_while_nobody_writes() {
 	burst 1
 	expect_at_most "MiB of data, of which replicas were over 60" "$(data_mib)" 50
 	expect_no_kill a b c
+}
+
+test_an_idle_cache_gives_way_to_another_process() {
+	lone_cache 256 1
+	fill 220 4000 a
+	sleep 1 # Its threads go to rest.
+	hog 120 100
+	expect_no_kill a
+	expect_at_most "MiB of data" "$(data_mib)" 70
 }
 
 test_a_cache_serves_new_clients_beside_a_process_that_fills_its_group() {

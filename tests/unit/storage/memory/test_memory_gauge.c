@@ -82,6 +82,24 @@ static void other_processes_of_a_large_group_cost_nothing(void)
 	gauge_files_close(&files);
 }
 
+static void an_idle_node_measures_more_often_the_fuller_its_group_is(void)
+{
+	gauge_files_open(&files, 100, (const char *const[]){ "memory.stat", NULL });
+	gauge_files_put(&files, "memory.stat", "active_anon 10485760\n");
+	memory_gauge_measure(files.gauge);
+	CU_ASSERT_EQUAL(memory_gauge_patience_ms(files.gauge), 360);
+	gauge_files_put(&files, "memory.stat", "active_anon 200000000\n");
+	memory_gauge_measure(files.gauge);
+	CU_ASSERT_EQUAL(memory_gauge_patience_ms(files.gauge), 50);
+	gauge_files_close(&files);
+
+	gauge_files_open(&files, 0, NULL);
+	gauge_files_set_resident(&files, 80);
+	memory_gauge_measure(files.gauge);
+	CU_ASSERT_EQUAL(memory_gauge_patience_ms(files.gauge), UINT64_MAX);
+	gauge_files_close(&files);
+}
+
 static void a_gauge_needs_the_resident_size(void)
 {
 	const struct memory_gauge_options options = { .limit_bytes = 1, .statm_path = "/no/statm" };
@@ -187,6 +205,7 @@ int main(void)
 		UNIT_TEST(version_2_counts_sockets_and_no_cached_files),
 		UNIT_TEST(version_1_has_files_for_the_kernel),
 		UNIT_TEST(other_processes_of_a_large_group_cost_nothing),
+		UNIT_TEST(an_idle_node_measures_more_often_the_fuller_its_group_is),
 		UNIT_TEST(a_gauge_needs_the_resident_size),
 		UNIT_TEST(the_items_give_way_at_once_and_get_their_memory_back_later),
 		UNIT_TEST(connections_cannot_take_the_memory_for_the_next_table),
