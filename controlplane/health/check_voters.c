@@ -150,7 +150,8 @@ void cluster_check_voters(struct findings *f)
 			"most voters have lost their memory, so no node serves until all earlier "
 			"leases are over: wait twice cluster.fence_ms and a second, which is 11 s "
 			"by default; a short cluster.failover_ms makes it at least 11 s");
-	else if (cluster_has_lease(f->cluster) && !cluster_are_voters_chosen(f->cluster))
+	else if (cluster_has_lease(f->cluster) &&
+		 (!cluster_are_voters_chosen(f->cluster) || cluster_is_gathering(f->cluster)))
 		cluster_check_found(f, "voters_changing",
 				    "the cluster is admitting a node, or choosing its voters: wait "
 				    "a few seconds before you stop a node");

@@ -29,6 +29,8 @@
  * this time.
  */
 #define ROLL_CALL_MS 1000u
+/* The nodes that have answered the last roll call join the new cluster within this time. */
+#define GATHERING_MS 5000u
 /* Nodes that became seeds by calling this one are dropped after this much further silence, so that
  * they do not block the roll calls forever.
  */
@@ -122,6 +124,7 @@ static void start_founding(struct cluster *cluster)
 			"no node of cluster.join is a member, or none is reached: if the cluster "
 			"exists already, this is a second one, so stop this node. Set "
 			"cluster.bootstrap: off once the cluster runs");
+	join_of(cluster)->gathering_until_ms = cluster_now(cluster) + GATHERING_MS;
 	cluster_change_intent(cluster)->is_founder = true;
 	recovery_hold_new_partitions(cluster);
 	cluster_set_lease(cluster, true, cluster_now(cluster) + config->fence_ms);
@@ -481,6 +484,13 @@ void cluster_start(struct cluster *cluster)
 }
 
 /* ---- the operator's commands ---- */
+
+bool cluster_is_gathering(const struct cluster *cluster)
+{
+	return cluster_now(cluster) < join_of(cluster)->gathering_until_ms &&
+	       membership_live_count(cluster_members(cluster)) <
+		       cluster_config_of(cluster)->expected;
+}
 
 const char *cluster_join_reason(const struct cluster *cluster)
 {

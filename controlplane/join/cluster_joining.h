@@ -33,6 +33,9 @@ int cluster_join(struct cluster *cluster, const struct node_address *seeds, uint
 /* Returns a text that says why this node has not joined yet, or "" if no reason is known. */
 const char *cluster_join_reason(const struct cluster *cluster);
 
+/* Whether this node has just created its cluster, and not all nodes of cluster.expect have joined yet. */
+bool cluster_is_gathering(const struct cluster *cluster);
+
 /* Whether this node's snapshot or file of votes names a cluster that it can continue. */
 bool cluster_remembers(const struct cluster *cluster);
 

@@ -103,7 +103,8 @@ struct join {
 	/* These are the other members that its files name, in the form of bus_peer.remembered. */
 	uint64_t remembered;
 	bool is_resumed; /* This node continues the cluster of its files, and has not served yet. */
-	bool has_yielded; /* See CLUSTER_END_YIELDS. */
+	bool has_yielded;            /* See CLUSTER_END_YIELDS. */
+	uint64_t gathering_until_ms; /* See cluster_is_gathering(). */
 
 	uint32_t seed_count;
 	struct node_address seeds[GOSSIP_SEED_COUNT_MAX];

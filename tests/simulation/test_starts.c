@@ -124,6 +124,34 @@ QUIET_SCENES(of_two_founders_one_is_enough_that_knows_the_other, 2, .node_count 
 	CU_ASSERT_EQUAL(cluster_phase(cluster_at(sim, !blind)), CLUSTER_MEMBER);
 }
 
+static uint32_t find_founder(const struct sim *sim)
+{
+	uint32_t index = 0;
+
+	while (index < sim->node_count && !cluster_at(sim, index)->intent.is_founder)
+		index++;
+	return index;
+}
+
+QUIET_SCENE(the_check_of_a_new_cluster_waits_a_while_for_the_expected_nodes, .node_count = 3)
+{
+	uint32_t founder;
+
+	forget_cluster(sim);
+	for (uint32_t i = 0; i < 3; i++) {
+		start_founder(sim, i, 3);
+		sim_node_join(node_at(sim, i));
+	}
+	RUN_UNTIL(sim, 10000, find_founder(sim) < 3);
+	founder = find_founder(sim) % 3;
+	sim_crash_node(sim, (founder + 1) % 3);
+	sim_crash_node(sim, (founder + 2) % 3);
+	run_ms(sim, 4000);
+	CU_ASSERT(has_finding(cluster_at(sim, founder), "voters_changing"));
+	run_ms(sim, 2000);
+	CU_ASSERT_FALSE(has_finding(cluster_at(sim, founder), "voters_changing"));
+}
+
 /* A member that its seeds no longer name calls once, and then ends. */
 QUIET_SCENE(a_caller_that_is_gone_holds_no_roll_call_up_for_ever, .node_count = 3)
 {
@@ -516,6 +544,7 @@ int main(void)
 		UNIT_TEST(the_founder_serves_and_those_that_join_serve_nothing),
 		UNIT_TEST(a_founder_that_members_call_creates_no_second_cluster),
 		UNIT_TEST(of_two_founders_one_is_enough_that_knows_the_other),
+		UNIT_TEST(the_check_of_a_new_cluster_waits_a_while_for_the_expected_nodes),
 		UNIT_TEST(a_caller_that_is_gone_holds_no_roll_call_up_for_ever),
 		UNIT_TEST(a_new_instance_takes_back_what_the_earlier_one_had_in_the_next_epoch),
 		UNIT_TEST(a_node_that_is_cut_off_serves_nothing_until_it_has_a_lease_again),
