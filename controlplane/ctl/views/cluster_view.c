@@ -146,7 +146,7 @@ void cluster_view_room(const json_t *reply, FILE *out)
 		json_text_at(reply, "room.fills_first"),
 		json_integer_at(reply, "room.fill_percent"),
 		json_integer_at(reply, "room.usable_percent"),
-		needed[0] ? "The other nodes could not hold all items and replicas without node "
+		needed[0] ? "The cluster could not hold all items and replicas without node "
 			  : "The items would also fit without any one node",
 		needed);
 }
