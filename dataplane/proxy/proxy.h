@@ -345,6 +345,17 @@ struct proxy_reservation {
  */
 void proxy_reservation_begin(struct proxy *proxy, struct proxy_reservation *reservation);
 
+/* Makes a reservation that has just begun tentative, as wire_options.h describes. Returns false if
+ * the holder needs more time than such a one has.
+ */
+static inline bool proxy_reservation_make_tentative(struct proxy_reservation *reservation)
+{
+	if (reservation->level > 0)
+		return false;
+	reservation->options |= WIRE_RESERVATION_LEVEL_TENTATIVE << WIRE_OPTIONS_LEVEL_SHIFT;
+	return true;
+}
+
 /* Makes a request in a datagram of its own. After proxy_reservation_begin(), a read reserves the
  * key, and a write releases it. Returns false if no datagram is free.
  */
@@ -366,6 +377,16 @@ static inline void proxy_reservation_note_conflict(struct proxy_reservation *res
 {
 	if (reservation->options != 0 && reservation->level < WIRE_RESERVATION_LEVEL_MAX)
 		reservation->level++;
+}
+
+/* Notes that the holder's write has succeeded 'ms' after its read, and so has released the key. If
+ * the shortest time was enough, the earlier conflicts had another cause, such as a migration.
+ */
+static inline void proxy_reservation_note_write(struct proxy_reservation *reservation, uint64_t ms)
+{
+	reservation->options = 0;
+	if (ms < WIRE_RESERVATION_MS)
+		reservation->level = 0;
 }
 
 /* Releases the key by one message to its owner, which is not repeated. It must not be called within

@@ -123,6 +123,15 @@ static inline void replication_note_batch(struct core *core, const struct reques
 		replication_wait_note(core, request, 0, core->batch.keys.count, answers);
 }
 
+/* Lets the reply to the batch's only request leave without waiting for backups. A failover may undo
+ * what it says, so this is only for the reads of a tentative reservation.
+ */
+static inline void replication_skip_waiting(struct core *core)
+{
+	if (core->has_backups)
+		core->replication->noted_ops = UINT64_MAX;
+}
+
 /* Returns whether the reply must wait for backups. If so, '*need' names the streams, and the caller
  * passes it to replication_hold() instead of sending the reply.
  */

@@ -8,8 +8,17 @@
 
 /* ---- reply slots ---- */
 
-static void finish(struct resp_slot *slot)
+/* Removes the slot at 'link' from the update, and lets its session send the reply. 'previous' is
+ * the slot before it, or NULL.
+ */
+static void finish(struct resp_update *update, struct resp_slot **link, struct resp_slot *previous)
 {
+	struct resp_slot *slot = *link;
+
+	*link = slot->next_in_update;
+	if (update->last == slot)
+		update->last = previous;
+	update->needs_confirmed = false;
 	slot->is_done = true;
 	front_slot_leave_key_queue(&slot->front);
 	front_session_answered(&resp_session_of(slot)->front);
@@ -17,11 +26,8 @@ static void finish(struct resp_slot *slot)
 
 void resp_round_finish_first(struct resp_update *update)
 {
-	struct resp_slot *slot = update->first;
-
-	update->first = slot->next_in_update;
 	update->single_count -= update->single_count > 0;
-	finish(slot);
+	finish(update, &update->first, NULL);
 }
 
 bool resp_round_is_needless(const struct resp_slot *slot)
@@ -54,10 +60,7 @@ void resp_round_drop_needless(struct resp_update *update)
 			link = &slot->next_in_update;
 			continue;
 		}
-		*link = slot->next_in_update;
-		if (update->last == slot)
-			update->last = previous;
-		finish(slot);
+		finish(update, link, previous);
 	}
 	update->has_closed_sessions = false;
 }
@@ -103,8 +106,7 @@ struct front_waker resp_round_waker(struct resp_update *update)
 	return (struct front_waker){ &update->waiter, wake, update };
 }
 
-/* Frees the replies to changes that were not written. The next round needs their memory to read the
- * key.
+/* Frees the replies that no write has confirmed. The next round needs their memory to read the key.
  */
 static void drop_replies(struct resp_update *update)
 {
@@ -128,7 +130,7 @@ bool resp_round_end(struct resp_update *update)
 	front_waiter_cancel(update->host, &update->waiter);
 	end_request(update, &round->request);
 	end_request(update, &round->ttl);
-	if (round->working.is_changed)
+	if (round->working.is_changed || round->is_tentative)
 		drop_replies(update);
 	if (round->large)
 		front_value_fini(round->large);
@@ -140,6 +142,42 @@ bool resp_round_end(struct resp_update *update)
 	return go_to(update, UPDATE_BEGIN);
 }
 
+bool resp_round_end_unconfirmed(struct resp_update *update)
+{
+	/* A key that rounds reserve and do not write is not busy, as for a limiter at its limit. */
+	if (!is_guessed(update))
+		resp_hint_busy(hints_of(update), update->hash, 0);
+	update->needs_confirmed = true;
+	return resp_round_end(update);
+}
+
+/* Whether the slot and all behind it in its session's key queue only read. */
+static bool only_reads_follow(const struct resp_slot *slot)
+{
+	while (slot && resp_tasks_only_read(slot))
+		slot = (const struct resp_slot *)slot->front.younger;
+	return !slot;
+}
+
+/* Ends a round whose write may or may not have been applied. */
+static bool finish_unknown(struct resp_update *update)
+{
+	struct resp_slot **link = &update->first, *previous = NULL, *slot;
+
+	update->single_count -= update->single_count > 0;
+	for (; update->round.count > 0 && (slot = *link); update->round.count--) {
+		if (only_reads_follow(slot)) {
+			resp_tasks_set_replies(slot, resp_nothing());
+			previous = slot;
+			link = &slot->next_in_update;
+			continue;
+		}
+		resp_tasks_go_unanswered(slot, PROXY_UNKNOWN);
+		finish(update, link, previous);
+	}
+	return resp_round_end(update);
+}
+
 bool resp_round_finish(struct resp_update *update, uint8_t outcome, uint8_t status)
 {
 	const bool has_refusal = update->round.refusal.kind != RESP_NOTHING;
@@ -147,6 +185,8 @@ bool resp_round_finish(struct resp_update *update, uint8_t outcome, uint8_t stat
 				(has_refusal || outcome == PROXY_NOT_APPLIED ||
 				 (outcome == PROXY_ANSWERED && status != WIRE_OK));
 
+	if (outcome == PROXY_UNKNOWN && !has_refusal)
+		return finish_unknown(update);
 	for (; update->round.count > 0 && update->first; update->round.count--) {
 		if (is_refused && resp_tasks_only_read(update->first))
 			break;
@@ -176,7 +216,7 @@ bool resp_round_meet_conflict(struct resp_update *update)
 		resp_tasks_set_replies(update->first, resp_null());
 		resp_round_finish_first(update);
 	}
-	if (update->round.is_guessed || update->is_renaming)
+	if (is_guessed(update) || update->is_renaming)
 		return resp_round_end(update);
 	front_count(&update->host->counters[DIALECT_RESP], RESP_COUNT_STEP_CONFLICTS);
 	proxy_reservation_note_conflict(&update->reservation);

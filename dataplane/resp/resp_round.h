@@ -30,6 +30,8 @@ struct resp_update {
 	bool is_ready;
 	/* The last round met a conflict, so the next one reserves the key. */
 	bool has_lost;
+	/* A tentative round has confirmed nothing, so no round is tentative until a slot ends. */
+	bool needs_confirmed;
 	bool has_closed_sessions;
 	/* Rounds read the whole value, because working with a part of it has failed. */
 	bool reads_all;
@@ -53,11 +55,14 @@ struct resp_update {
 		uint32_t count;
 		/* The key is written without having been read. */
 		bool is_blind;
-		/* The working copy is a remembered item that was not read, so only a successful
-		 * write confirms it.
+		/* The working copy is a guess, or a value that the replicas may lack. So all replies
+		 * wait for the round's conditional write, whose success confirms it.
 		 */
-		bool is_guessed;
+		bool is_tentative;
+		/* The round reads the key's expiry too. */
 		bool needs_ttl;
+		/* The owner's answer to the round's read came at this time. */
+		uint64_t read_ms;
 		/* The round's write was refused with this error. A cache deletes the key before the
 		 * client gets the error.
 		 */
@@ -120,6 +125,12 @@ static inline struct resp_hints *hints_of(const struct resp_update *update)
 	return &resp_host_of(update->host)->hints;
 }
 
+/* Whether the working copy is a remembered item. Every other tentative round reserves its key. */
+static inline bool is_guessed(const struct resp_update *update)
+{
+	return update->round.is_tentative && update->reservation.options == 0;
+}
+
 static inline bool is_late(const struct resp_update *update)
 {
 	return front_now_ms(update->host) >= update->first->end_ms;
@@ -148,8 +159,14 @@ struct front_waker resp_round_waker(struct resp_update *update);
  */
 bool resp_round_end(struct resp_update *update);
 
-/* Ends the reply slots of the round with the result of its last operation. If a write was certainly
- * not applied, a reply slot that only reads does not fail with it, but begins the next round.
+/* Ends a tentative round that cannot confirm its working copy. Its slots run again, on a value that
+ * the replicas have.
+ */
+bool resp_round_end_unconfirmed(struct resp_update *update);
+
+/* Ends the reply slots of the round with the result of its last operation. A slot that only reads
+ * does not fail with a write, but stays for the next round, unless it could then see a later write
+ * of its own client.
  */
 bool resp_round_finish(struct resp_update *update, uint8_t outcome, uint8_t status);
 
@@ -190,8 +207,8 @@ bool resp_round_make_large(struct resp_update *update);
 
 /* ---- the states. Each function returns whether the next state may follow at once. ---- */
 
-/* Begins a round with the slots that wait now. A later slot must not share its read, or it could
- * miss a write that was acknowledged before it came.
+/* Begins a round with the slots that wait now. Unless the round is tentative, a later slot must not
+ * share its read, or it could miss a write that was acknowledged before it came.
  */
 bool resp_update_begin(struct resp_update *update);
 
@@ -202,9 +219,8 @@ bool resp_update_begin_parts(struct resp_update *update, struct wire_transfer_ra
 
 bool resp_update_read_parts(struct resp_update *update);
 
-/* Runs the round's slots on the working copy. Those before the first change finish at once. After a
- * change, another client's read is left for the next round, so that it cannot fail with the write.
- * The writer's own reads take part, or a pipeline would need a round for each.
+/* Runs the round's slots on the working copy. Those before the first change finish at once, unless
+ * the round is tentative. All others wait for the write.
  */
 bool resp_update_run(struct resp_update *update);
 

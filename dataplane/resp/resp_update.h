@@ -18,8 +18,14 @@
  * and its write, so a hot key costs two round trips for many commands. A write whose outcome is
  * unknown is never repeated.
  *
- * After a conflict, the read reserves the key at its owner until the write. A round that can guess
- * the item skips the read.
+ * After a conflict, the read reserves the key at its owner until the write.
+ *
+ * A round is tentative if it works on a value that may be wrong. Either it has guessed the item and
+ * skipped the read, or its reserving read has not waited for the replicas. Such a round gives no
+ * reply until its conditional write has succeeded. That proves that the owner had this version, and
+ * that the replicas have it, because they get a partition's writes in order. A new owner never
+ * reuses a version, so the write fails there if a failover has lost the value. If the round has
+ * nothing to write, or its write is refused, its slots run again on a confirmed value.
  *
  * Each task of a RENAME gets an update of its own, because the key's common update may be waiting
  * for that RENAME's reservation. Such an update either reads or writes, and reports a conflict to

@@ -40,8 +40,23 @@ static bool guess(struct resp_update *update)
 	    !resp_round_copy_value(update, guess.value, guess.size))
 		return false;
 	round->working.version = guess.version;
-	round->is_guessed = true;
+	round->is_tentative = true;
+	round->needs_ttl = false;
 	return true;
+}
+
+/* Makes the round's read reserve the key. A tentative round also reads the expiry, because it does
+ * not know yet which slots will join it.
+ */
+static void reserve(struct resp_update *update, bool may_be_tentative)
+{
+	struct round *round = &update->round;
+
+	proxy_reservation_begin(update->host->proxy, &update->reservation);
+	update->has_lost = false;
+	round->is_tentative =
+		may_be_tentative && proxy_reservation_make_tentative(&update->reservation);
+	round->needs_ttl |= round->is_tentative;
 }
 
 static bool needs_only_version(const struct resp_update *update)
@@ -82,7 +97,7 @@ bool resp_update_begin(struct resp_update *update)
 {
 	struct resp_slot *first = update->first;
 	struct round *round = &update->round;
-	bool may_write = false;
+	bool may_write = false, may_be_tentative;
 
 	if (update->has_closed_sessions) {
 		resp_round_drop_needless(update);
@@ -107,13 +122,12 @@ bool resp_update_begin(struct resp_update *update)
 	}
 	round->is_blind = resp_action_is_blind(&first->tasks->action) &&
 			  !(first->batch && first->batch->is_watching);
-	if (round->is_blind || (may_write && guess(update)))
+	may_be_tentative = may_write && !update->needs_confirmed;
+	if (round->is_blind || (may_be_tentative && guess(update)))
 		return go_to(update, UPDATE_RUN);
 	if (update->has_lost || (may_write && resp_hint_is_busy(hints_of(update), update->hash,
-								front_now_ms(update->host)))) {
-		proxy_reservation_begin(update->host->proxy, &update->reservation);
-		update->has_lost = false;
-	}
+								front_now_ms(update->host))))
+		reserve(update, may_be_tentative);
 	return go_to(update, UPDATE_READ);
 }
 
@@ -166,6 +180,7 @@ bool resp_update_read_key(struct resp_update *update)
 	if (round->request.outcome != PROXY_ANSWERED ||
 	    (round->needs_ttl && round->ttl.outcome != PROXY_ANSWERED))
 		return resp_round_finish(update, PROXY_NOT_APPLIED, 0);
+	round->read_ms = front_now_ms(update->host);
 	if (round->needs_ttl && round->ttl.reply.status == WIRE_OK)
 		take_time(update);
 	if (reply->status == WIRE_OK && !needs_only_version(update)) {

@@ -128,22 +128,21 @@ bool resp_update_run(struct resp_update *update)
 {
 	struct round *round = &update->round;
 	struct resp_slot *slot = update->first;
-	const struct resp_session *previous = NULL;
 	uint32_t left = round->count;
 
 	if (round->task && (is_late(update) || resp_round_is_needless(slot)))
 		return resp_round_end(update);
+	/* Slots that came after the read may join, because the write checks the value later still. */
+	if (round->is_tentative && update->single_count == 0)
+		left = ROUND_SLOTS_MAX;
 	round->working.host = update->host;
-	for (round->count = 0; left > 0 && slot; left--) {
-		const bool has_asked = !previous && round->working.known.size > 0;
+	round->count = 0;
+	for (bool is_first = true; left > 0 && slot; left--, is_first = false) {
+		const bool has_asked = is_first && round->working.known.size > 0;
 		size_t missing;
 
-		if (round->working.is_changed && resp_tasks_only_read(slot) &&
-		    resp_session_of(slot) != previous)
+		if (!is_first && !has_memory_for_reply(update, slot))
 			break;
-		if (previous && !has_memory_for_reply(update, slot))
-			break;
-		previous = resp_session_of(slot);
 		round->wanted.size = 0;
 		missing = run_slot(update, slot);
 		if (round->task) {
@@ -155,12 +154,9 @@ bool resp_update_run(struct resp_update *update)
 		if (missing > 0)
 			return round->count > 0 ? go_to(update, UPDATE_WRITE)
 						: resp_round_lack_memory(update, missing);
-		if (round->is_guessed &&
-		    (!round->working.is_changed || round->working.has_used_ttl))
-			return resp_round_end(update);
 		update->paused_until_ms = 0;
 		slot = slot->next_in_update;
-		if (round->working.is_changed)
+		if (round->working.is_changed || round->is_tentative)
 			round->count++;
 		else
 			resp_round_finish_first(update);

@@ -61,19 +61,32 @@ static struct wire_request_op write_of(struct resp_update *update)
 	return with_time(op, working);
 }
 
+/* Whether the round has anything to write. If the key was absent and is absent again, a DELETE
+ * would remove what another client has stored since.
+ */
+static bool needs_write(const struct round *round)
+{
+	return round->working.is_changed &&
+	       (round->working.value.at || round->working.version != 0 || round->is_blind);
+}
+
+/* Whether a write would confirm all that the replies of a tentative round depend on. */
+static bool can_confirm(const struct round *round)
+{
+	return needs_write(round) && (round->needs_ttl || !round->working.has_used_ttl);
+}
+
 bool resp_update_write_key(struct resp_update *update)
 {
-	const struct wire_request_op op = write_of(update);
 	struct front_host *host = update->host;
+	struct wire_request_op op;
 
-	assert(update->round.working.is_changed && update->round.count > 0);
-
-	/* The key was absent and is absent again. A DELETE would remove what another client has
-	 * stored since.
-	 */
-	if (op.opcode == WIRE_DELETE && update->round.working.version == 0 &&
-	    !update->round.is_blind)
+	assert(update->round.count > 0);
+	if (update->round.is_tentative && !can_confirm(&update->round))
+		return resp_round_end_unconfirmed(update);
+	if (!needs_write(&update->round))
 		return resp_round_finish(update, PROXY_ANSWERED, WIRE_OK);
+	op = write_of(update);
 	if (proxy_fits(host->proxy, &op))
 		return resp_round_ask(update, &update->round.request, op)
 			       ? go_to(update, UPDATE_STORING)
@@ -93,7 +106,7 @@ static void remember_written(const struct resp_update *update)
 
 	if (update->state == UPDATE_STORING && round->working.value.at && !round->working.is_hash &&
 	    round->working.client_flags == 0 &&
-	    (round->is_guessed || round->request.reply.opcode == WIRE_ADD))
+	    (is_guessed(update) || round->request.reply.opcode == WIRE_ADD))
 		resp_hint_item(hints_of(update), update->host, update->hash,
 			       (struct resp_word){ update->key, update->key_size },
 			       round->working.value, round->request.reply.version);
@@ -127,11 +140,14 @@ bool resp_update_end_writing(struct resp_update *update, uint8_t outcome, uint8_
 	if (status == WIRE_NOT_FOUND || status == WIRE_EXISTS_ALREADY ||
 	    status == WIRE_VERSION_MISMATCH)
 		return resp_round_meet_conflict(update);
+	if (status != WIRE_OK && update->round.is_tentative)
+		return resp_round_end_unconfirmed(update);
 	if ((status == WIRE_NO_SPACE || status == WIRE_TOO_LARGE) && update->round.working.value.at)
 		return meet_limit(update, status);
 	if (status == WIRE_OK) {
-		proxy_reservation_forget(&update->reservation);
 		remember_written(update);
+		proxy_reservation_note_write(&update->reservation,
+					     front_now_ms(update->host) - update->round.read_ms);
 		if (update->is_renaming)
 			resp_tasks_set_replies(update->first, resp_integer((int64_t)version));
 	}

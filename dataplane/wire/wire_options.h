@@ -22,6 +22,11 @@
  * The second form reserves the key of the first operation for a holder, which is a random number,
  * or ends that reservation after the operation. Meanwhile the owner lets all other writes of the
  * key wait.
+ *
+ * The level 7 makes a reservation tentative, and otherwise means level 0. The owner then answers
+ * the holder's reads at once, even if its replicas lack the value. The holder must tell nobody
+ * what it has read until its own conditional write has succeeded. An earlier release takes 7 for
+ * its highest level and waits for the replicas, which is safe.
  */
 #define WIRE_OPTIONS_OPERATIONS_MAX 32u
 #define WIRE_OPTIONS_RESERVATION 1u
@@ -34,6 +39,7 @@
  */
 #define WIRE_RESERVATION_MS 125u
 #define WIRE_RESERVATION_LEVEL_MAX 4u
+#define WIRE_RESERVATION_LEVEL_TENTATIVE 7u
 /* An owner lets a request wait at most this many milliseconds for a key that another has reserved.
  */
 #define WIRE_RESERVATION_WAIT_MS 30u
@@ -64,9 +70,21 @@ static inline uint32_t wire_options_followers(uint32_t options)
 	return options & WIRE_OPTIONS_RESERVATION ? 0 : options;
 }
 
+static inline uint32_t wire_options_level(uint32_t options)
+{
+	return options % (1u << WIRE_OPTIONS_HOLDER_SHIFT) >> WIRE_OPTIONS_LEVEL_SHIFT;
+}
+
+static inline bool wire_options_are_tentative(uint32_t options)
+{
+	return wire_options_reserve(options) &&
+	       wire_options_level(options) == WIRE_RESERVATION_LEVEL_TENTATIVE;
+}
+
 static inline uint32_t wire_options_reservation_ms(uint32_t options)
 {
-	uint32_t level = options % (1u << WIRE_OPTIONS_HOLDER_SHIFT) >> WIRE_OPTIONS_LEVEL_SHIFT;
+	const uint32_t level =
+		wire_options_are_tentative(options) ? 0 : wire_options_level(options);
 
 	return WIRE_RESERVATION_MS
 	       << (level < WIRE_RESERVATION_LEVEL_MAX ? level : WIRE_RESERVATION_LEVEL_MAX);

@@ -58,12 +58,31 @@ expect_switched_without_loss() {
 	check_sizes b
 }
 
+busy_key_start() {
+	ip netns exec "$(net_name hub)" python3 -B "$TOP/tests/integration/busy_counter.py" "$WORK/secrets" "$WORK/stop" 10.77.0.{1,2,3} >"$WORK/busy" 2>&1 &
+	BUSY=$!
+	echo $BUSY >>"$WORK/pids"
+}
+
+busy_key_end() {
+	touch "$WORK/stop"
+	wait "$BUSY" || fail "$(cat "$WORK/busy")"
+	sed -i "/^$BUSY\$/d" "$WORK/pids"
+	sed 's/^/# /' "$WORK/busy"
+}
+
+is_key_reserved() {
+	has_counted a keys_reserved 1 || has_counted b keys_reserved 1 || has_counted c keys_reserved 1
+}
+
 # rolling_upgrade [ARGUMENT...]: upgrades c, b and a in turn. While a is old, a partition goes from it to the newest node and back.
 rolling_upgrade() {
 	local node
 	old_cluster "$@"
+	busy_key_start
 	checked_load_start 3000
 	for node in c b a; do
+		wait_until 10 is_key_reserved
 		node_stop $node
 		! logged $node 'items are lost' || fail "$node lost items"
 		production_start $node
@@ -78,6 +97,7 @@ rolling_upgrade() {
 	done
 	move_first b
 	wait_until 10 has_counted a datagrams_opened 1
+	busy_key_end
 	checked_load_end
 	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
 	expect_switched_without_loss

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Whole conversations without sockets: commands, transactions, lists of keys, and what is refused. */
 #include "tests/unit/dataplane/resp/resp_story.h"
+#include "dataplane/resp/resp_round.h"
 #include "dataplane/resp/resp_transaction.h"
 
 static void commands_may_come_byte_by_byte(void)
@@ -555,6 +556,106 @@ static void a_write_without_an_answer_is_not_repeated(void)
 	end(story);
 }
 
+/* The last write of the second pipeline may yet be applied, so the read before it cannot wait. */
+static void a_read_outlives_an_unanswered_write_unless_its_client_writes_again(void)
+{
+	for (int writes_again = 0; writes_again < 2; writes_again++) {
+		struct story *story = begin(2, 1);
+
+		check(story, "HSET k n 1\n", ":1 ");
+		give_text(story, "HINCRBY k n 1\nHGET k n\nHLEN k\n%s",
+			  writes_again ? "HINCRBY k n 1\n" : "");
+		turn(story);
+		story->cluster.decide = silence_node_1;
+		pass_ms(story, PROXY_SILENCE_MS + 100);
+		story->cluster.decide = NULL;
+		pass_ms(story, 500);
+		check(story, "",
+		      writes_again ? "-ERR may be ~-ERR may be ~-ERR may be ~-ERR may be ~"
+				   : "-ERR may be done or not~ $1 1 :1 ");
+		end(story);
+	}
+}
+
+/* ---- tentative rounds ---- */
+
+static uint64_t step_writes(const struct story *story)
+{
+	return story->front.counters->values[RESP_COUNT_STEP_WRITES];
+}
+
+static struct story *begin_busy(void)
+{
+	struct story *story = begin(2, 1);
+
+	check(story, "SET k 1\n", "+OK ");
+	resp_hint_busy(&resp_host_of(&story->host)->hints,
+		       core_key_hash(story->host.core->shared, (const uint8_t *)"k", 1),
+		       UINT64_MAX);
+	return story;
+}
+
+static void only_a_tentative_round_takes_commands_that_come_after_its_read(void)
+{
+	struct story *story = begin_busy();
+
+	give_text(story, "APPEND k 2\n");
+	turn(story);
+	check(story, "APPEND k 3\nSTRLEN k\nTTL k\n", ":2 :3 :3 :-1 ");
+	CU_ASSERT_EQUAL(step_writes(story), 1);
+	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[1], "op_get"), 1);
+
+	give_text(story, "STRLEN k\n");
+	turn(story);
+	interfere(story, "SET k 12345\n");
+	check(story, "STRLEN k\n", ":3 :5 ");
+	end(story);
+}
+
+static void a_tentative_round_without_a_write_runs_again_unreserved(void)
+{
+	struct story *story = begin_busy();
+
+	check(story, "SET k 2 NX GET\n", "$1 1 ");
+	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[1], "op_get"), 2);
+	check(story, "SET k 2 NX GET\n", "$1 1 ");
+	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[1], "op_get"), 3);
+	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[1], "keys_reserved"), 1);
+	end(story);
+}
+
+static void a_refused_write_fails_no_command_before_it(void)
+{
+	struct story *story = begin_busy();
+
+	story->cluster.nodes[1].shared->backups_min = 1;
+	check(story, "SET k 2 NX GET\nAPPEND k 3\nGET k\n", "$1 1 -TRYAGAIN ~ $1 1 ");
+	end(story);
+}
+
+/* The update outlives all its rounds, as that of a busy key does. */
+static void rounds_are_tentative_again_after_a_lost_reservation(void)
+{
+	struct story *story = begin_busy();
+	const struct resp_update *update;
+
+	give_text(story, "APPEND k 2\n");
+	turn(story);
+	update =
+		resp_host_of(&story->host)
+			->updates[front_hash_bucket(story->front.first->hash, RESP_UPDATE_BUCKETS)];
+	unit_cluster_advance(&story->cluster, WIRE_RESERVATION_MS);
+	interfere(story, "SET k 1\n");
+	for (uint32_t i = 0; i < 10; i++) {
+		give_text(story, "APPEND k 2\n");
+		turn(story);
+	}
+	CU_ASSERT_EQUAL(story->front.counters->values[RESP_COUNT_STEP_CONFLICTS], 1);
+	CU_ASSERT_TRUE(update->round.is_tentative);
+	check(story, "", "~ :12 ");
+	end(story);
+}
+
 static void a_script_never_sees_the_guess_of_another_key(void)
 {
 	struct story *story = begin(2, 1);
@@ -622,6 +723,11 @@ int main(void)
 		UNIT_TEST(a_wrong_guess_changes_no_reply),
 		UNIT_TEST(by_connection_a_step_holds_up_later_commands),
 		UNIT_TEST(a_write_without_an_answer_is_not_repeated),
+		UNIT_TEST(a_read_outlives_an_unanswered_write_unless_its_client_writes_again),
+		UNIT_TEST(only_a_tentative_round_takes_commands_that_come_after_its_read),
+		UNIT_TEST(a_tentative_round_without_a_write_runs_again_unreserved),
+		UNIT_TEST(a_refused_write_fails_no_command_before_it),
+		UNIT_TEST(rounds_are_tentative_again_after_a_lost_reservation),
 		UNIT_TEST(a_script_never_sees_the_guess_of_another_key),
 		UNIT_TEST(a_store_counts_transactions_that_write_one_tag_twice),
 		{ NULL, NULL },
