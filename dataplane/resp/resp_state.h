@@ -363,8 +363,10 @@ struct resp_session {
 		uint32_t all;
 		/* No WAIT has found the writes to these partitions at all their replicas. */
 		uint32_t unconfirmed;
-		/* An earlier WAIT has found all other writes at so many replicas. */
-		uint32_t confirmed_count;
+		/* A WAIT has found all other writes at all configured replicas, under the routes
+		 * with these low bits of their serial number. Otherwise this is 0.
+		 */
+		uint32_t confirmed_serial;
 		/* The first unconfirmed write began at this time. With 0, the next write clears 'unconfirmed'. */
 		uint64_t since_ms;
 	} writes;

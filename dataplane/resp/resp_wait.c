@@ -97,11 +97,11 @@ struct resp_reply resp_wait_begin(struct resp_session *session, const struct res
 }
 
 /* Returns the filter of the partitions to ask about. Earlier writes are left out if a WAIT has found
- * them at all configured replicas, because they can then not lower the count.
+ * them at all configured replicas. That lasts until the routes change, as they do when a node fails.
  */
 static uint32_t choose_filter(const struct resp_writes *writes, const struct route_table *route)
 {
-	if (writes->unconfirmed != 0 && writes->confirmed_count >= route->replica_count)
+	if (writes->unconfirmed != 0 && writes->confirmed_serial == (uint32_t)route->serial)
 		return writes->unconfirmed;
 	return writes->all ? writes->all : WIRE_FILTER_ALL;
 }
@@ -200,8 +200,11 @@ static struct resp_reply end_pass(struct resp_wait *wait, uint64_t now_ms, bool 
 		count = RTE_MIN(count, wait->owners[i].replica_count);
 		is_complete &= wait->owners[i].is_complete;
 	}
-	if (is_complete && count > 0)
-		*writes = (struct resp_writes){ .all = writes->all, .confirmed_count = count };
+	if (is_complete && count > 0) {
+		*writes = (struct resp_writes){ .all = writes->all };
+		if (count == count_max)
+			writes->confirmed_serial = (uint32_t)wait->route_serial;
+	}
 	if (is_late || (count >= wait->wanted_count && (is_complete || !may_grow)))
 		return resp_integer(count);
 	wait->next = 0;
@@ -230,7 +233,7 @@ struct resp_reply resp_wait_run(struct resp_wait *wait)
 	take_answers(wait, is_late);
 	if ((is_first || wait->route_serial != route->serial) && !find_owners(wait, route)) {
 		wait->session->writes.since_ms = 0;
-		wait->session->writes.confirmed_count = 0;
+		wait->session->writes.confirmed_serial = 0;
 		return resp_integer(0);
 	}
 	if (is_late || wait->next == wait->owner_count)

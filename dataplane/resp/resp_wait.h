@@ -2,7 +2,7 @@
 /* Implements WAIT. It asks the workers that own the partitions which the session has written, and
  * replies with the fewest replicas that have acknowledged in any of these. In doubt it counts fewer,
  * and it never counts more than cluster.copies asks for. If the session has written since a WAIT that
- * found all replicas, it asks only about these new writes.
+ * found all replicas, and the routes are still the same, it asks only about these new writes.
  *
  * A new owner may lack a write if it was no replica, or if replication is asynchronous. Unless an
  * earlier WAIT has confirmed that write, WAIT then replies 0 until the session writes again.

@@ -106,17 +106,34 @@ static void each_written_partition_counts(void)
 }
 
 /* The partition of "a" has no replica, so a WAIT that asks about it replies 0. */
+static void pretend_earlier_write(struct story *story)
+{
+	story->resp.writes.all |=
+		wire_filter_of(wire_partition_of("a", 1, UNIT_CLUSTER_PARTITIONS));
+}
+
 static void confirmed_writes_are_not_asked_about_again(void)
 {
 	struct story *story = begin_with_replica();
 
-	story->resp.writes.all |=
-		wire_filter_of(wire_partition_of("a", 1, UNIT_CLUSTER_PARTITIONS));
+	pretend_earlier_write(story);
 	check_soon(story, "SET k 1\nWAIT 1 50\nSET k 2\nWAIT 1 50\n", "+OK :1 +OK :1 ");
 	check_soon(story, "WAIT 1 50\nSET k 3\nWAIT 1 50\n", ":0 +OK :1 ");
-	/* The earlier writes were found at one replica, which is too few from now on. */
-	story->cluster.nodes[0].route->replica_count = 2;
+	/* A failure brings new routes, and may have taken the replica of an earlier write. */
+	unit_cluster_publish(&story->cluster, 0);
 	check_soon(story, "SET k 4\nWAIT 1 50\n", "+OK :0 ");
+	end(story);
+}
+
+static void writes_with_too_few_replicas_are_asked_about_again(void)
+{
+	struct story *story = begin_with_replica();
+
+	story->cluster.replica_count = 2;
+	unit_cluster_publish(&story->cluster, 0);
+	check_soon(story, "SET k 1\nWAIT 1 50\n", "+OK :1 ");
+	pretend_earlier_write(story);
+	check_soon(story, "SET k 2\nWAIT 1 50\n", "+OK :0 ");
 	end(story);
 }
 
@@ -175,6 +192,7 @@ int main(void)
 		UNIT_TEST(a_replica_counts_when_it_has_acknowledged),
 		UNIT_TEST(each_written_partition_counts),
 		UNIT_TEST(confirmed_writes_are_not_asked_about_again),
+		UNIT_TEST(writes_with_too_few_replicas_are_asked_about_again),
 		UNIT_TEST(a_copy_beyond_the_configured_ones_does_not_count),
 		UNIT_TEST(a_new_owner_may_lack_a_write),
 		UNIT_TEST(a_closed_connection_frees_its_wait),
