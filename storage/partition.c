@@ -106,8 +106,10 @@ static uint16_t minute_of(uint64_t at_ms)
 	return minute == SLOT_MINUTE_NEVER ? UINT16_MAX : minute;
 }
 
-/* Items that are counted otherwise than most. */
-#define ITEM_UNUSUAL (ITEM_TOMBSTONE | ITEM_LARGE)
+static bool is_key(const struct item *item)
+{
+	return !(item_flags(item) & (ITEM_TOMBSTONE | ITEM_PART));
+}
 
 static __attribute__((noinline)) void note_expiry(struct partition *partition,
 						  const struct item *item, const struct item *old)
@@ -116,16 +118,19 @@ static __attribute__((noinline)) void note_expiry(struct partition *partition,
 
 	if (old && item_has_expiry(old) && item_expires_at_ms(old) <= item_expires_at_ms(item))
 		return;
-	/* count_item() does this for a new key and for an unusual item. */
-	if (old && !(item_flags(item) & ITEM_UNUSUAL))
+	/* count_key() does this for a new key. */
+	if (old && is_key(item))
 		database_keys_note_expiry(&partition->databases.keys[database_of(item)], item);
 	*partition_minute_at(partition, item->slot) = minute_of(item_expires_at_ms(item));
 	if (!space->has_minutes)
 		__atomic_store_n(&space->has_minutes, true, __ATOMIC_RELAXED);
 }
 
-/* In these two functions, 'count' is 1, or -1 when the item goes. */
-static inline void count_item(struct partition *partition, const struct item *item, uint64_t count)
+/* Items that are counted otherwise than most. */
+#define ITEM_UNUSUAL (ITEM_TOMBSTONE | ITEM_LARGE)
+
+/* In these three functions, 'count' is 1, or -1 when the item goes. */
+static inline void count_key(struct partition *partition, const struct item *item, uint64_t count)
 {
 	struct database_keys *keys = &partition->databases.keys[database_of(item)];
 
@@ -134,6 +139,10 @@ static inline void count_item(struct partition *partition, const struct item *it
 	if (count == 1)
 		database_keys_note_expiry(keys, item);
 	counter_add(&keys->count, count);
+}
+
+static void count_item(struct partition *partition, const struct item *item, uint64_t count)
+{
 	counter_add(&partition->items, count);
 	if (unlikely(database_item_is_script(item)))
 		counter_add(&partition->scripts, count);
@@ -214,6 +223,11 @@ static void tell_removed(struct partition *partition, const struct item *item, u
 static __attribute__((noinline)) void
 count_and_tell(struct partition *partition, const struct item *item, const struct item *old)
 {
+	const bool was_key = old && is_key(old);
+
+	/* A key that stays is not counted out and in, because DBSIZE reads that count meanwhile. */
+	if (is_key(item) != was_key)
+		count_key(partition, item, was_key ? UINT64_MAX : 1);
 	if (old)
 		count_out(partition, old);
 	count_in(partition, item);
@@ -244,6 +258,8 @@ static bool is_empty(const struct partition *partition)
 void partition_slot_release(struct partition *partition, const struct item *item, uint64_t version)
 {
 	partition_slot_return(partition, item->slot);
+	if (is_key(item))
+		count_key(partition, item, UINT64_MAX);
 	count_out(partition, item);
 	if (is_empty(partition))
 		partition_forget_slots(partition);
