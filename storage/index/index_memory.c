@@ -10,7 +10,8 @@
 
 void index_memory_init(struct index_memory *memory, const char *name, size_t size, size_t page_size)
 {
-	const size_t skipped = MAPPING_HUGE_PAGE_SIZE - page_size;
+	const size_t skipped =
+		size < MAPPING_HUGE_PAGE_SIZE ? 0 : MAPPING_HUGE_PAGE_SIZE - page_size;
 
 	*memory = (struct index_memory){ .socket_id = SOCKET_ID_ANY,
 					 .size = size,

@@ -34,8 +34,8 @@ struct index_memory {
 	void *plugs[INDEX_MEMORY_PLUGS]; /* what the table left */
 };
 
-/* Reserves 'size' bytes under the unique 'name', in whole pages of 'page_size' bytes: huge ones, or any smaller power of two. The
- * second page begins a huge one. Never fails: falls back to the EAL's memory.
+/* Reserves 'size' bytes under the unique 'name', in whole pages of 'page_size' bytes: huge ones, or any smaller power of two. If
+ * 'size' fills a huge page, the second page begins one. Never fails: falls back to the EAL's memory.
  */
 void index_memory_init(struct index_memory *memory, const char *name, size_t size,
 		       size_t page_size);

@@ -196,6 +196,22 @@ static void the_owner_finds_all_in_tables_of_all_sizes(void)
 		the_owner_finds_what_everybody_finds(entry_max);
 }
 
+/* Address space counts under `ulimit -v` and strict overcommit, and each worker has 16 tables. */
+static void each_size_fits_a_mapping_of_about_that_size(void)
+{
+	for (uint32_t entry_max = INDEX_TABLE_ENTRY_MIN; entry_max <= 4 * ENTRY_MAX + 3;
+	     entry_max = entry_max * 2 + 1) {
+		struct index_table *table = index_table_create("unit_size", entry_max);
+
+		CU_ASSERT_PTR_NOT_NULL_FATAL(table);
+		while (index_table_build(table) == -EAGAIN)
+			;
+		CU_ASSERT(index_buckets_are_known(&table->buckets));
+		CU_ASSERT(table->memory.mapping.size < 2 * index_table_bytes_to_build(entry_max));
+		index_table_destroy(table);
+	}
+}
+
 /* An entry has the upper bits of a digest, and its place tells the lower ones. */
 static void digests_differ_by_entry_or_by_place(void)
 {
@@ -276,6 +292,7 @@ int main(void)
 		UNIT_TEST(a_table_can_be_filled),
 		UNIT_TEST(an_entry_is_updated_at_its_position),
 		UNIT_TEST(the_owner_finds_all_in_tables_of_all_sizes),
+		UNIT_TEST(each_size_fits_a_mapping_of_about_that_size),
 		UNIT_TEST(digests_differ_by_entry_or_by_place),
 		UNIT_TEST(no_digest_is_taken_for_an_empty_place),
 		UNIT_TEST(many_tables_have_memory_of_their_own),
