@@ -40,13 +40,8 @@ host_address() {
 xdp_start() {
 	node_launch "$1" "${XDP[@]}" "${@:2}"
 	wait_until $READY_S_MAX is_ready_or_gone "$1"
-	! logged "$1" 'cannot open an AF_XDP socket\|limit of locked memory\|XDP program (\(Operation not permitted\|Function not\)' ||
-		skip "this machine allows no AF_XDP"
+	skip_without_xdp "$1"
 	node_is_ready "$1"
-}
-
-is_ready_or_gone() {
-	logged "$1" ' node: ready ' || node_is_gone "$1"
 }
 
 has_no_program() {
@@ -68,10 +63,10 @@ has_driver_counter() {
 	[ "$(driver_counter "$1" "$2")" -ge "${3:-1}" ]
 }
 
-# verified_load NETWORK
+# verified_load NETWORK [OPTION...]
 verified_load() {
 	in_net "$1" "$BUILD/godwit-bench" --server 10.77.0.1 --load 5k --value-size 32-1200 --duration 0 --verify --sessions 16 \
-		--outstanding 64 --retries 50 --quiet >"$WORK/output" 2>&1 || fail "godwit-bench found faults"
+		--outstanding 64 --retries 50 --quiet "${@:2}" >"$WORK/output" 2>&1 || fail "godwit-bench found faults"
 }
 
 # expect_refusal REGEX ARGUMENT...
@@ -224,11 +219,24 @@ test_what_xdp_cannot_do_is_explained() {
 	expect_equal "datagrams through the kernel" "$(kernel_datagrams a)" 0
 	expect_refusal 'already has an XDP program' --set data.udp_port=7900 --set admin.listen=127.0.0.1:7781
 	node_stop a
-	expect_refusal "its MTU is 9001.*ip link set eth0 mtu 1500"
 	expect_refusal 'takes an MTU of 3826 at most' --set data.mtu=9000
 	expect_refusal 'finds no interface to share' --set data.address=10.77.0.9/24
 	has_no_program a || fail "a node that did not start has left its program"
-	expect_refusal "its MTU is 9001" --set data.port.device=eth0 --set data.address=10.77.0.9/24
+	expect_refusal "its MTU is 9001.*data.port.xdp=shared.*ip link set eth0 mtu 1500" --set data.port.device=eth0 --set data.address=10.77.0.9/24
+}
+
+test_jumbo_frames_bypass_the_kernel() {
+	printf '6.6\n%s\n' "$(uname -r)" | sort -CV || skip "needs Linux 6.6"
+	hosts_create 1 a
+	in_net a ip link set eth0 mtu 9001
+	in_net hub ip link set to-a mtu 9001
+	NODE_DEFAULTS=(--bounding-set "-all,+net_admin,+net_raw,+bpf,+ipc_lock" "$GODWITD" "${NODE_DEFAULTS[@]}")
+	GODWITD=setpriv xdp_start a
+	logged a 'driver=xdp_native .* mtu=3826' || fail "the node has another mode or MTU"
+	verified_load hub --value-size 3000-20000 --load 500
+	expect_equal "datagrams through the kernel" "$(kernel_datagrams a)" 0
+	in_net hub ping -c 1 -W 60 -M "do" -s 8973 10.77.0.1 >/dev/null || fail "the host has lost its jumbo frames"
+	node_stop a
 }
 
 # report ARGUMENT...: prints the exit code.

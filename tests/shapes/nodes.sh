@@ -7,6 +7,7 @@
 # The networks are those of cluster_lib.sh, with the clients in the hub. Each kind of port reaches the hub's bridge in its own way:
 #
 #	socket      the kernel has the node's address on the veth; with loopback's MTU all nodes are in the hub, at 127.0.0.N
+#	af_xdp      shares the veth and that address with the kernel
 #	af_packet   attaches to the veth
 #	tap         a bridge joins the tap and the veth
 #	memif       the same, with memif_cable between the node and a tap
@@ -51,11 +52,19 @@ create_networks() {
 	for node in "${NAMES[@]}"; do
 		ip -n "$(net_name "$node")" link set data mtu "$(mtu_of "$node")"
 		ip -n "$(net_name hub)" link set "data-$node" mtu "$(mtu_of "$node")"
-		[ "${shape[port]}" != socket ] || ip -n "$(net_name "$node")" address add "$(data_address "$node")/24" dev data
+		[[ ${shape[port]} != @(socket|af_xdp) ]] || ip -n "$(net_name "$node")" address add "$(data_address "$node")/24" dev data
 	done
 	# A bridge follows its smallest port, unless its MTU was set to another value.
 	ip -n "$(net_name hub)" link set data mtu 1000
 	ip -n "$(net_name hub)" link set data mtu "$(mtu_of hub)"
+}
+
+# Skips the shape if a plain node may not use AF_XDP here. Any other failure of that node fails the shape.
+need_xdp() {
+	node_launch a/probe --set data.port.kind=af_xdp --set data.port.xdp=generic --set data.address="$(data_address a)/24"
+	wait_until $READY_S_MAX is_ready_or_gone a/probe
+	skip_without_xdp a/probe
+	node_stop a/probe
 }
 
 # join_tap NODE: bridges the interface godwit0 of its network to the hub.
@@ -135,6 +144,7 @@ test_shape() {
 	umask 077
 	"$GODWITCTL" cluster key >"$WORK/token"
 	create_networks
+	[ "${shape[port]}" != af_xdp ] || need_xdp
 	limit_nodes
 	for node in "${NAMES[@]}"; do
 		launch "$node" $((++number))

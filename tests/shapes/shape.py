@@ -4,7 +4,7 @@ import collections
 import itertools
 
 VALUES = {
-    "port": ("socket", "tap", "af_packet", "memif"),
+    "port": ("socket", "tap", "af_packet", "memif", "af_xdp"),
     # loopback: an interface of 64 KB. mixed: node b has 1500, the others and the clients 9000; with one node, the clients have 1500.
     # On tap and memif these are 1280 and 1500.
     "mtu": ("1500", "9000", "loopback", "mixed"),
@@ -26,7 +26,7 @@ IMPOSSIBLE = {
     (("nodes", "1"), ("moving", "yes")): "a partition needs another node to move to",
 }
 
-SHAPES_MIN = 13
+SHAPES_MIN = 17
 STEPS_FOR_A_SIZE = 500
 
 

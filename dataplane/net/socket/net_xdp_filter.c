@@ -126,8 +126,12 @@ static void return_pass(struct program *p)
 
 /* Assembles the XDP program and loads it into the kernel. Returns its file descriptor, or -errno.
  */
-static int load_program(const struct xdp_filter_options *options, int sockets_fd)
+static int load_program(const struct xdp_filter_options *options, int sockets_fd, uint32_t flags)
 {
+	struct bpf_prog_load_opts load = {
+		.sz = offsetof(struct bpf_prog_load_opts, prog_flags) + sizeof(load.prog_flags),
+		.prog_flags = flags,
+	};
 	struct program program = { 0 };
 
 	require_plain_udp(&program);
@@ -136,7 +140,38 @@ static int load_program(const struct xdp_filter_options *options, int sockets_fd
 	return_redirect(&program, sockets_fd);
 	return_pass(&program);
 	return bpf_prog_load(BPF_PROG_TYPE_XDP, "godwit", "BSD", program.code,
-			     (size_t)program.count, NULL);
+			     (size_t)program.count, &load);
+}
+
+/* Attaches the program to the interface, and closes 'program_fd'. Returns the file descriptor of
+ * the link, or -errno.
+ */
+static int attach_program(const struct xdp_filter_options *options, int program_fd)
+{
+	const struct bpf_link_create_opts link = {
+		.sz = offsetof(struct bpf_link_create_opts, flags) + sizeof(link.flags),
+		.flags = options->wants_generic ? XDP_FLAGS_SKB_MODE : 0,
+	};
+	int link_fd = bpf_link_create(program_fd, (int)options->interface, BPF_XDP, &link);
+
+	close(program_fd);
+	return link_fd;
+}
+
+/* Attaches the same program with the promise that it can handle a frame in several buffers, which
+ * a driver demands for jumbo frames. The program reads only the headers, and leaves a frame to the
+ * kernel if the first buffer lacks them. Linux before 5.18 loads no such program, and the filter
+ * then keeps the driver's first refusal.
+ */
+static void attach_for_jumbo_frames(struct xdp_filter *filter,
+				    const struct xdp_filter_options *options)
+{
+	int program_fd = load_program(options, filter->sockets_fd, BPF_F_XDP_HAS_FRAGS);
+
+	if (program_fd < 0)
+		return;
+	filter->link_fd = attach_program(options, program_fd);
+	filter->has_split_frames = filter->link_fd >= 0;
 }
 
 static int explain_refusal(const char *device, int result, const struct failure *failure)
@@ -158,25 +193,22 @@ static int explain_refusal(const char *device, int result, const struct failure 
 int xdp_filter_open(struct xdp_filter *filter, const struct xdp_filter_options *options,
 		    const struct failure *failure)
 {
-	const struct bpf_link_create_opts link = {
-		.sz = offsetof(struct bpf_link_create_opts, flags) + sizeof(link.flags),
-		.flags = options->wants_generic ? XDP_FLAGS_SKB_MODE : 0,
-	};
 	uint32_t generic_id = 0;
 	int program_fd;
 
-	filter->link_fd = -1;
+	*filter = (struct xdp_filter){ .link_fd = -1 };
 	filter->sockets_fd = bpf_map_create(BPF_MAP_TYPE_XSKMAP, "godwit", sizeof(uint32_t),
 					    sizeof(int), options->queues, NULL);
 	program_fd = filter->sockets_fd < 0 ? filter->sockets_fd
-					    : load_program(options, filter->sockets_fd);
+					    : load_program(options, filter->sockets_fd, 0);
 	if (program_fd < 0)
 		return failure_set(failure, program_fd,
 				   "cannot load an XDP program (%s): " XDP_CAPABILITIES_ADVICE
 				   ". data.port.kind=socket needs none",
 				   strerror(-program_fd));
-	filter->link_fd = bpf_link_create(program_fd, (int)options->interface, BPF_XDP, &link);
-	close(program_fd);
+	filter->link_fd = attach_program(options, program_fd);
+	if (filter->link_fd < 0)
+		attach_for_jumbo_frames(filter, options);
 	if (filter->link_fd < 0)
 		return explain_refusal(options->device, filter->link_fd, failure);
 	bpf_xdp_query_id((int)options->interface, XDP_FLAGS_SKB_MODE, &generic_id);

@@ -30,6 +30,8 @@ struct xdp_filter {
 	int link_fd;
 	/* The XDP program runs in the kernel's stack, not in the driver. */
 	bool is_generic;
+	/* The driver may spread a frame over several buffers, because the interface has jumbo frames. */
+	bool has_split_frames;
 };
 
 struct xdp_filter_options {

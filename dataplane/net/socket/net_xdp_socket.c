@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/utsname.h>
 #include <xdp/xsk.h>
 
 #include "storage/base/mapping.h"
@@ -42,6 +43,13 @@ static uint32_t chunk_size_for(uint32_t mtu)
 uint64_t xdp_socket_ring_bytes(uint32_t ring_size, uint32_t mtu)
 {
 	return (uint64_t)ring_size * chunk_size_for(mtu);
+}
+
+bool xdp_socket_gets_split_frames(void)
+{
+	struct utsname kernel;
+
+	return uname(&kernel) == 0 && strverscmp(kernel.release, "6.6") >= 0;
 }
 
 static int bind_queue(struct xdp_socket *s, const struct xdp_socket_options *o)

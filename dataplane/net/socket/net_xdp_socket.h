@@ -40,6 +40,11 @@ struct xdp_socket_options {
 /* Returns the bytes that the kernel locks for one direction of a socket. Pure. */
 uint64_t xdp_socket_ring_bytes(uint32_t ring_size, uint32_t mtu);
 
+/* Returns whether this kernel gives a socket a frame that the driver has spread over several
+ * buffers. Linux does so from 6.6 on, in one piece, and earlier versions drop the frame.
+ */
+bool xdp_socket_gets_split_frames(void);
+
 /* Opens an AF_XDP socket on one queue. Returns 0 or -errno. -EBUSY means that the queue has another
  * socket.
  */

@@ -65,6 +65,22 @@ static int open_filter(struct port_bypass *bypass, const struct port_opening *o)
 	return xdp_filter_open(&bypass->filter, &options, o->failure);
 }
 
+/* Lowers the port's MTU if longer frames could be lost between the driver and the AF_XDP sockets.
+ * A frame of Ethernet's usual size fits one buffer. Returns 0, or -EINVAL if data.mtu forbids it.
+ */
+static int fit_mtu(const struct port_bypass *bypass, const struct port_opening *o)
+{
+	if (!bypass->filter.has_split_frames || xdp_socket_gets_split_frames())
+		return 0;
+	if (o->options.mtu > RTE_ETHER_MTU)
+		return failure_set(o->failure, -EINVAL,
+				   "%s has jumbo frames, and before Linux 6.6 af_xdp then takes an "
+				   "MTU of %u at most, not %u: lower data.mtu, or leave it out",
+				   o->port->device, RTE_ETHER_MTU, o->options.mtu);
+	o->port->mtu = (uint16_t)RTE_MIN(o->port->mtu, RTE_ETHER_MTU);
+	return 0;
+}
+
 static int watch(const struct bypass_worker *worker, int fd)
 {
 	struct epoll_event event = { .events = EPOLLIN };
@@ -151,6 +167,8 @@ int port_bypass_open(struct port_opening *o)
 	result = open_filter(bypass, o);
 	snprintf(port->driver, sizeof(port->driver), "xdp_%s",
 		 bypass->filter.is_generic ? "generic" : "native");
+	if (result == 0)
+		result = fit_mtu(bypass, o);
 	return result < 0 ? result : open_workers(bypass, o);
 }
 

@@ -37,10 +37,12 @@ const char *port_xdp_advice(const char *device, char advice[PORT_XDP_ADVICE_SIZE
 	int used = 0;
 
 	if (mtu > RTE_ETHER_MTU)
-		used = snprintf(advice, PORT_XDP_ADVICE_SIZE,
-				"its MTU is %d, and XDP takes 1500 to about 3500, depending on the "
-				"driver: run 'ip link set %.15s mtu 1500'; ",
-				mtu, device);
+		used = snprintf(
+			advice, PORT_XDP_ADVICE_SIZE,
+			"its MTU is %d, and jumbo frames need data.port.xdp=shared, Linux "
+			"5.18 and a driver with multi-buffer XDP: run 'ip link set %.15s mtu "
+			"1500'; ",
+			mtu, device);
 	snprintf(advice + used, PORT_XDP_ADVICE_SIZE - (size_t)used,
 		 "some drivers need half of their queues unused (ethtool -L) or LRO off (ethtool "
 		 "-K), and say so in dmesg");
