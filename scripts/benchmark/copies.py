@@ -14,7 +14,7 @@ from benchmark.machine import eal_memory
 from benchmark.move_round import CALM_S, Figures, GodwitRounds, medians
 from benchmark.moves import data_of, judge, rig_of
 from benchmark.process import Failed, output_of, program_of
-from benchmark.run import FIGURES, Run, ops_per_s
+from benchmark.run import FIGURES, MANY_CLIENTS, Run, ops_per_s
 from benchmark.servers import MEMCACHED_PORT, godwitd, is_listening
 
 ADDRESSES = "127.0.0.11", "127.0.0.12"
@@ -64,7 +64,7 @@ def cluster(run: Run, folder: pathlib.Path, copies: int, ports: Sequence[Mapping
 def measure_sockets(run: Run, copies: int) -> dict[str, float]:
     generator = [str(run.build / "godwit-bench"), "--server", ADDRESSES[0], "--follow-map", "--retries", "5", "--timeout", "200",
                  "--late-share", "100", "--outstanding", "128"]
-    asks = "--keys", KEYS, "--duration", run.seconds
+    asks = "--keys", KEYS, "--duration", run.seconds, *MANY_CLIENTS
     ports = [{"data.port.kind": "socket", "data.address": f"{address}/8", "data.idle": "adaptive"} for address in ADDRESSES]
     with run.folder() as folder, cluster(run, folder, copies, ports, owners=2):
         run.generate(generator, folder, "--load", KEYS, "--duration", 0)

@@ -6,15 +6,15 @@ All of them serve loopback addresses (tap: an interface) of the network namespac
 import contextlib
 import pathlib
 import shutil
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
 from benchmark.process import CpuUse, Server, output_of
-from benchmark.run import FIGURES, VALUE_SIZE, Run, ops_per_s
+from benchmark.run import FIGURES, MANY_CLIENTS, VALUE_SIZE, Run, ops_per_s
 from benchmark.servers import MEMCACHED_PORT, NODE, REDIS_PORT, godwitd, memcached, redis
 from benchmark.tcp_load import connected, tcp_load
 
-# Requests that wait for their answers: datagrams of UDP, connections of TCP.
+# So many requests wait for their answers, and every server has as many clients.
 OUTSTANDING = 64
 WARMUP_S = 0.5
 UDP, TCP, TAP = "UDP, kernel", "TCP, kernel", "tap, kernel"
@@ -46,8 +46,8 @@ class Kernel:
                 "--outstanding", str(OUTSTANDING)]
         return ops_per_s(self.run.generate(argv, self.folder, *options))
 
-    def measure_godwit(self, address: str, *options: object) -> float:
-        return self.ask_godwit(address, "--keys", self.run.keys, "--duration", self.seconds, *options)
+    def measure_godwit(self, address: str, *options: object, clients: Sequence[str] = MANY_CLIENTS) -> float:
+        return self.ask_godwit(address, "--keys", self.run.keys, "--duration", self.seconds, *clients, *options)
 
     def tap(self) -> None:
         """An interface that other programs of this host can use."""
@@ -68,6 +68,7 @@ class Kernel:
         with self.godwit_sockets() as server:
             for name, more in FIGURES.items():
                 self.note(server, f"socket_{name}", UDP, partial(self.measure_godwit, "127.0.0.1", *more))
+            self.note(server, "socket_one_client_get1_ops", UDP, partial(self.measure_godwit, "127.0.0.1", clients=()))
 
     # ---- memcached ----
 

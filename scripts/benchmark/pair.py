@@ -35,13 +35,13 @@ ANSWER_S_MAX = 10
 class Node:
     """Asked over one connection and with little parsing: who asks shares a CPU with the control threads."""
 
-    def __init__(self, name: str, server: Server, files: pathlib.Path | None = None) -> None:
+    def __init__(self, name: str, server: Server, files: pathlib.Path | None = None, hosts: Sequence[str] = HOSTS) -> None:
         """A node with the 'files' of `godwitctl init` is asked by HTTPS."""
         number = ALL_NAMES.index(name)
         self.login = f"Authorization: Bearer {(files / 'admin.secret').read_text().strip()}\r\n" if files else ""
         self.tls = ssl.create_default_context(cafile=files / "ca.pem") if files else None
         self.name, self.server = name, server
-        self.host, self.port = (HOSTS[number], HTTPS_PORT) if files else ("127.0.0.1", ADMIN_PORT + number)
+        self.host, self.port = (hosts[number], HTTPS_PORT) if files else ("127.0.0.1", ADMIN_PORT + number)
         self.connection: socket.socket | None = None
 
     def close(self) -> None:
@@ -235,21 +235,21 @@ def pair(build: pathlib.Path, folder: pathlib.Path, options: Sequence[Mapping[st
         yield (Pair if len(nodes) == len(NAMES) else Trio)(nodes, partitions)
 
 
-def init(build: pathlib.Path, files: pathlib.Path, count: int) -> list[object]:
+def init(build: pathlib.Path, files: pathlib.Path, count: int, hosts: Sequence[str] = HOSTS) -> list[object]:
     """Writes the files of a store, which has at least two nodes. Returns the options with which godwit-bench logs in."""
-    output_of([str(build / "godwitctl"), "init", str(files), "--store", *HOSTS[:max(2, count)]])
-    output_of([str(build / "godwitctl"), "secure", "init", str(files), *HOSTS])  # The certificate also names hosts that may join.
-    return ["--admin", f"{HOSTS[0]}:{HTTPS_PORT}", "--ca-file", files / "ca.pem", "--token-file", files / "app.secret"]
+    output_of([str(build / "godwitctl"), "init", str(files), "--store", *hosts[:max(2, count)]])
+    output_of([str(build / "godwitctl"), "secure", "init", str(files), *hosts])  # The certificate also names hosts that may join.
+    return ["--admin", f"{hosts[0]}:{HTTPS_PORT}", "--ca-file", files / "ca.pem", "--token-file", files / "app.secret"]
 
 
 @contextlib.contextmanager
 def from_init(build: pathlib.Path, files: pathlib.Path, options: Sequence[Mapping[str, object]], subject: Mapping[str, object],
-              inside: Sequence[Sequence[str]] = (), first: int = 0) -> Iterator[Pair]:
+              inside: Sequence[Sequence[str]] = (), first: int = 0, hosts: Sequence[str] = HOSTS) -> Iterator[Pair]:
     """Starts a node for each of 'options', which may only have addresses, sizes and the kind of port. 'subject' has any others."""
     written = files / "godwitd.yaml"
     with contextlib.ExitStack() as stack:
         nodes: list[Node] = []
-        for name, host, own, prefix in zip(ALL_NAMES[first:], HOSTS[first:], options, inside or [()] * len(options)):
+        for name, host, own, prefix in zip(ALL_NAMES[first:], hosts[first:], options, inside or [()] * len(options)):
             (disk := files / name).mkdir()
             text = written.read_text().replace("/etc/godwit", str(files)).replace("/var/lib/godwit", str(disk)).replace("*:", f"{host}:")
             # Under a limit, the node chooses the memory for items.
@@ -259,6 +259,6 @@ def from_init(build: pathlib.Path, files: pathlib.Path, options: Sequence[Mappin
             output_of([sys.executable, str(TESTS / "like_init.py"), str(written), " ".join(subject), *argv])
             # A stop would hand the items over, and save them.
             server = stack.enter_context(Server(disk / "godwitd.log", [*prefix, *argv], lambda log: " ready " in log, signal.SIGKILL))
-            nodes.append(stack.enter_context(contextlib.closing(Node(name, server, files))))
+            nodes.append(stack.enter_context(contextlib.closing(Node(name, server, files, hosts))))
         wait_until("the cluster to form", lambda: all(any(each["owner"] for each in node.partitions()) for node in nodes))
         yield Trio(nodes, len(nodes[0].partitions()))

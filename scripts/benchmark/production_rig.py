@@ -53,7 +53,10 @@ class System:
         count = CLIENTS * len(self.hosts)
         options = {"ca_file": self.files / "ca.pem", "secret_file": self.files / "app.secret", "size": size, "prefix": f"{size}:",
                    "keys": count * max(1, min(KEYS_MAX, BYTES_MAX // size) // count), "pid": [each.process.pid for each in self.servers]}
-        return connected(tcp_load(self.build, {**options, **self.way(way), **more}))
+        options |= self.way(way) | more
+        if way == "cluster" and more.get("one_key"):  # Cluster clients all go to the key's owner.
+            options["server"] = [f"{self.hosts[0]}:{CLUSTER_PORT}"] * len(self.hosts)
+        return connected(tcp_load(self.build, options))
 
     def fill(self, way: str, size: int = 100, batch: int = 1) -> None:
         with self.clients(way, size, batch=batch, clients=1, depth=min(256, 1 + 200_000 // size // batch)) as turn:
@@ -94,13 +97,17 @@ def delay(run: Run, round_trip_us: int) -> Iterator[None]:
             yield
 
 
-@contextlib.contextmanager
-def godwit(run: Run, count: int, sizes: Mapping[str, object], inside: Sequence[Sequence[str]] = ()) -> Iterator[System]:
-    """Starts the store of `godwitctl init`, and waits until it has placed its partitions."""
+def wait_until_well(run: Run, files: pathlib.Path, hosts: Sequence[str]) -> None:
     def is_well(host: str) -> bool:
         return subprocess.run([run.build / "godwitctl", "--admin", f"{host}:{HTTPS_PORT}", "--ca-file", files / "ca.pem", "--token-file",
                                files / "admin.secret", "cluster", "check", "--strict"], capture_output=True, check=False).returncode == 0
 
+    wait_until("the cluster to be well", lambda: len(hosts) == 1 or all(map(is_well, hosts)), poll_s=0.2)
+
+
+@contextlib.contextmanager
+def godwit(run: Run, count: int, sizes: Mapping[str, object], inside: Sequence[Sequence[str]] = ()) -> Iterator[System]:
+    """Starts the store of `godwitctl init`, and waits until it has placed its partitions."""
     hosts = HOSTS[:count]
     options: list[dict[str, object]]
     options = [{"data.port.kind": "socket", "data.address": f"{data}/24", "memcached.tls_listen": f"{host}:{MEMCACHED_PORT}", **sizes}
@@ -110,7 +117,7 @@ def godwit(run: Run, count: int, sizes: Mapping[str, object], inside: Sequence[S
     with run.folder() as files:
         init(run.node_build, files, count)
         with from_init(run.node_build, files, options, run.node_options, inside) as members:
-            wait_until("the cluster to be well", lambda: count == 1 or all(map(is_well, hosts)), poll_s=0.2)
+            wait_until_well(run, files, hosts)
             yield System(run.build, files, [node.server for node in members.nodes.values()], hosts * int(str(sizes.get("data.workers", 1))))
 
 

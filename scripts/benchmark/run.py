@@ -4,6 +4,7 @@ import argparse
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import tempfile
 from collections.abc import Callable, Iterator
@@ -18,6 +19,9 @@ KEYS, BIG_KEYS = 1_000_000, 8_000_000
 KEY_SIZE, VALUE_SIZE = 16, 32
 REPEATS_MAX = 3
 BATCHES = (1, 2, 4, 8, 16, 28)  # as many answers as fit a datagram
+# With these options godwit-bench sends from 64 ports in turn. Without them it uses one, and a node on sockets then gives a whole burst
+# of replies to the kernel as one message, which real clients do not allow.
+MANY_CLIENTS = "--sessions", "64", "--spread"
 # Figure -> options of the generator; each is one kind of operation on keys chosen evenly.
 FIGURES: dict[str, list[str]] = {"get1_ops": [], "get16_ops": ["--ops", "16"], "set1_ops": ["--mix", "set=1"],
                                  "set16_ops": ["--mix", "set=1", "--ops", "16"]}
@@ -44,6 +48,8 @@ class Run:
         self.repeats_max = 1 if args.quick else REPEATS_MAX
         self.keys: int = args.keys
         self.workers: list[int] = args.workers
+        self.nodes: list[int] = args.nodes
+        self.requests: re.Pattern[str] = args.requests
         self.cpus = sorted(os.sched_getaffinity(0))
         if len(self.cpus) < 2:
             raise Failed("needs two CPUs, one for the server and one for the generator")

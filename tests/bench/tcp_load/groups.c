@@ -112,12 +112,13 @@ static bool add_fill(struct group *group, struct client *client)
 	return true;
 }
 
-/* No two clients use the same key, so that each lock is free. */
+/* Without --one-key no two clients use the same key, so that each lock is free. */
 static bool add_command(struct group *group, struct client *client)
 {
 	const struct load *load = group->load;
 	const uint32_t share = group->key_count / load->clients;
-	const uint64_t key = group->keys[(client - group->clients) * share + client->place % share];
+	const uint64_t own = group->keys[(client - group->clients) * share + client->place % share];
+	const uint64_t key = load->has_one_key ? load->groups[0].keys[0] : own;
 
 	resp_command(client, load->commands[client->command++], key, NULL);
 	if (client->command == load->command_count) {

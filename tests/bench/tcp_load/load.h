@@ -66,7 +66,7 @@ struct protocol {
 	size_t (*parse)(const char *at, size_t size, struct reply *reply);
 };
 
-/* These are the clients of one --server. No two groups use the same key. */
+/* These are the clients of one --server. No two groups use the same key, except with --one-key. */
 struct group {
 	const struct load *load;
 	struct client *clients;
@@ -87,6 +87,7 @@ struct load {
 	clockid_t cpu_clocks[LIST_MAX];
 	uint32_t server_count, command_count, pid_count;
 	uint32_t clients, keys, size, batch, depth, writes, misses, rate, is_cluster, waits;
+	uint32_t has_one_key;
 	bool has_tags;
 	SSL_CTX *tls;
 	char *pattern;

@@ -29,7 +29,8 @@ static const char usage[] =
 	"  --cluster 1         resp: ask each server only for keys of its own slots\n"
 	"  --wait 1            resp: send WAIT for one replica after writes\n"
 	"  --command WORDS     resp: send this, with KEY and VALUE replaced; repeat it for a\n"
-	"                      request of several commands";
+	"                      request of several commands\n"
+	"  --one-key 1         all clients send their --command for the same key";
 
 uint64_t clock_read_ns(clockid_t clock)
 {
@@ -80,11 +81,12 @@ static void read_option(struct load *load, const char *name, const char *value)
 		{ "keys", NULL, &load->keys, 1, 1u << 28 },
 		{ "size", NULL, &load->size, 16, 16u << 20 },
 		{ "batch", NULL, &load->batch, 1, BATCH_MAX },
-		{ "depth", NULL, &load->depth, 1, 512 },
+		{ "depth", NULL, &load->depth, 1, 10000 },
 		{ "writes", NULL, &load->writes, 0, 100 },
 		{ "misses", NULL, &load->misses, 0, 100 },
 		{ "rate", NULL, &load->rate, 0, UINT32_MAX },
 		{ "cluster", NULL, &load->is_cluster, 0, 1 },
+		{ "one-key", NULL, &load->has_one_key, 0, 1 },
 		{ "wait", NULL, &load->waits, 0, 1 },
 		{ 0 },
 	}, *option = options;
@@ -125,6 +127,8 @@ static void prepare(struct load *load)
 	if (load->protocol != protocol_named("resp") &&
 	    (load->is_cluster || load->waits || load->command_count))
 		errx(2, "--cluster, --wait and --command need Redis' protocol");
+	if (load->has_one_key && !load->command_count)
+		errx(2, "--one-key needs --command");
 	if (!load->protocol->socket_type && load->clients > 1)
 		errx(2, "each client of libgodwit needs a thread: repeat --server instead");
 	if (strlen(load->prefix) > KEY_ROOM / 2 || strchr(load->prefix, '{'))
