@@ -434,7 +434,9 @@ bool item_memory_is_returning(const struct item_memory *memory)
 
 bool item_memory_is_in_debt(const struct item_memory *memory)
 {
-	return item_memory_debt_bytes(memory) > 0;
+	return item_memory_debt_bytes(memory) > 0 ||
+	       __atomic_load_n(&memory->slabs_overdrawn, __ATOMIC_RELAXED) >
+		       item_memory_slabs_free(memory);
 }
 
 size_t item_memory_debt_bytes(const struct item_memory *memory)

@@ -108,9 +108,11 @@ void item_memory_repay(struct item_memory *memory, size_t bytes);
  */
 void item_memory_note_returning(struct item_memory *memory, int64_t bytes);
 bool item_memory_is_returning(const struct item_memory *memory);
-/* Whether slabs that should be aside are not. Any thread. */
+/* Whether the items take more than their memory: slabs that should be aside are not, or their items have only moved to the overdraft.
+ * Any thread.
+ */
 bool item_memory_is_in_debt(const struct item_memory *memory);
-/* The size of those slabs. Any thread. */
+/* The size of the slabs that should be aside. Any thread. */
 size_t item_memory_debt_bytes(const struct item_memory *memory);
 /* What can be borrowed before slabs are set aside; SIZE_MAX = any amount. Any thread. */
 size_t item_memory_spare_bytes(const struct item_memory *memory);

@@ -351,9 +351,37 @@ static void a_repayment_becomes_resident_only_when_it_is_used(void)
 	close_node();
 }
 
+/* That happens when a full store overwrites its items. Its index must not grow by that memory. */
+static void items_that_move_to_the_overdraft_pay_no_debt(void)
+{
+	const struct item_memory_options options = { .limit_bytes = 32 * ITEM_SLAB_SIZE,
+						     .shared_bytes = 32 * ITEM_SLAB_SIZE };
+	struct item_slab *slabs[32];
+	struct item_slab *overdrawn;
+	struct item_memory *memory;
+
+	CU_ASSERT_FATAL(item_memory_create(&memory, &options) == 0);
+	for (uint32_t i = 0; i < 32; i++)
+		CU_ASSERT_FATAL((slabs[i] = item_memory_take(memory)) != NULL);
+	item_memory_borrow_anyway(memory, ITEM_SLAB_SIZE);
+	overdrawn = item_memory_overdraw(memory);
+	item_memory_give(memory, slabs[31]);
+	item_memory_housekeeping(memory);
+	CU_ASSERT_EQUAL(item_memory_debt_bytes(memory), 0);
+	CU_ASSERT(item_memory_is_in_debt(memory));
+	item_memory_give(memory, slabs[0]);
+	CU_ASSERT_FALSE(item_memory_is_in_debt(memory));
+	item_memory_give(memory, overdrawn);
+	for (uint32_t i = 1; i < 31; i++)
+		item_memory_give(memory, slabs[i]);
+	item_memory_repay(memory, ITEM_SLAB_SIZE);
+	item_memory_destroy(memory);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(items_that_move_to_the_overdraft_pay_no_debt),
 		UNIT_TEST(a_cache_pays_with_the_end_of_its_memory),
 		UNIT_TEST(a_store_pays_at_once_and_then_closes_its_holes),
 		UNIT_TEST(pinned_slabs_do_not_hold_up_a_debt),
