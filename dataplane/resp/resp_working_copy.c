@@ -124,6 +124,10 @@ void resp_working_copy_commit(struct resp_working_copy *working,
 void resp_working_copy_undo(struct resp_working_copy *working,
 			    const struct resp_working_copy *saved)
 {
+	const bool has_used_ttl = working->has_used_ttl;
+
 	front_block_free(working->host, working->made);
 	*working = *saved;
+	/* The error of a script that is undone may still depend on the time to live. */
+	working->has_used_ttl = has_used_ttl;
 }

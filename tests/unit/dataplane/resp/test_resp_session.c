@@ -526,6 +526,27 @@ static void a_wrong_guess_changes_no_reply(void)
 	end(story);
 }
 
+/* A write joins the guessed round while the script waits for its share of the thread's time. */
+static void a_script_does_not_fail_by_the_expiry_of_a_guess(void)
+{
+	static const char script[] = "EVAL \"return redis.call('set', KEYS[1], 'bb', 'px', "
+				     "redis.call('pttl', KEYS[1]))\" 1 k\n";
+	struct story *story = begin(2, 1);
+	size_t done = 0;
+
+	check(story, "SET k a NX PX 100000\n", "+OK ");
+	front_session_run(&story->front, (const uint8_t *)script, strlen(script), &done,
+			  &story->output);
+	CU_ASSERT_PTR_NOT_NULL(story->front.first);
+	story->front.has_overrun = true;
+	story->host.pools.time.rests_until_ms = story->host.core->now_ms + 10;
+	turn(story);
+	give_text(story, "APPEND k c\n");
+	pass_ms(story, 20);
+	check(story, "GET k\n", "+OK :3 $3 bbc ");
+	end(story);
+}
+
 static void by_connection_a_step_holds_up_later_commands(void)
 {
 	struct story *story = begin(3, 1);
@@ -721,6 +742,7 @@ int main(void)
 		UNIT_TEST(a_command_behind_an_update_of_its_key_joins_it),
 		UNIT_TEST(a_lock_is_extended_and_released_without_a_read),
 		UNIT_TEST(a_wrong_guess_changes_no_reply),
+		UNIT_TEST(a_script_does_not_fail_by_the_expiry_of_a_guess),
 		UNIT_TEST(by_connection_a_step_holds_up_later_commands),
 		UNIT_TEST(a_write_without_an_answer_is_not_repeated),
 		UNIT_TEST(a_read_outlives_an_unanswered_write_unless_its_client_writes_again),
