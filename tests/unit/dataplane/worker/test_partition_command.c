@@ -209,7 +209,12 @@ static void records_wait_for_an_announced_table_but_not_for_ever(void)
 	struct scene *scene = scene_open();
 	struct core *core = scene->data.node.cores[0];
 	struct partition_command *first, *second, *other;
+	struct shard_stats stats;
 
+	/* Records wait only for a table that is half full. */
+	shard_stats(core->shard, &stats);
+	for (uint32_t i = 0; i < stats.index_capacity / 2; i++)
+		CU_ASSERT_FATAL(unit_dataplane_put(&scene->data, FULL, i, 0, 1, 0));
 	submit(scene, 0, PARTITION_BEGIN_IMPORT)->expected = room_need_of(100000, 100000);
 	first = submit(scene, 0, PARTITION_APPLY);
 	second = submit(scene, 0, PARTITION_APPLY);
