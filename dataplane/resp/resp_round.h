@@ -63,6 +63,8 @@ struct resp_update {
 		bool needs_ttl;
 		/* The owner's answer to the round's read came at this time. */
 		uint64_t read_ms;
+		/* So much time has been taken off the TTL that the round has read. */
+		uint64_t aged_ms;
 		/* The round's write was refused with this error. A cache deletes the key before the
 		 * client gets the error.
 		 */

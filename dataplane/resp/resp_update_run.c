@@ -124,6 +124,20 @@ static bool fetch_wanted(struct resp_update *update, uint32_t count, bool has_as
 	return resp_update_begin_parts(update, has_asked ? FRONT_VALUE_ALL : update->round.wanted);
 }
 
+/* Takes the time since the read off the key's TTL, for the slots that have come meanwhile. If the
+ * key has expired by now, the round's write fails and they run again.
+ */
+static void age_ttl(struct resp_update *update)
+{
+	struct round *round = &update->round;
+	const uint64_t ms = front_now_ms(update->host) - round->read_ms - round->aged_ms;
+
+	if (!round->needs_ttl || round->working.has_new_ttl || round->working.ttl_ms <= 0)
+		return;
+	round->working.ttl_ms = RTE_MAX(round->working.ttl_ms - (int64_t)ms, 1);
+	round->aged_ms += ms;
+}
+
 bool resp_update_run(struct resp_update *update)
 {
 	struct round *round = &update->round;
@@ -133,8 +147,10 @@ bool resp_update_run(struct resp_update *update)
 	if (round->task && (is_late(update) || resp_round_is_needless(slot)))
 		return resp_round_end(update);
 	/* Slots that came after the read may join, because the write checks the value later still. */
-	if (round->is_tentative && update->single_count == 0)
+	if (round->is_tentative && update->single_count == 0) {
 		left = ROUND_SLOTS_MAX;
+		age_ttl(update);
+	}
 	round->working.host = update->host;
 	round->count = 0;
 	for (bool is_first = true; left > 0 && slot; left--, is_first = false) {

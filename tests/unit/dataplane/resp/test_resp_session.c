@@ -633,6 +633,26 @@ static void only_a_tentative_round_takes_commands_that_come_after_its_read(void)
 	end(story);
 }
 
+/* The round stands still after its read, because its script waits for a share of the thread's time. */
+static void a_command_that_joins_late_sees_the_present_ttl(void)
+{
+	static const char script[] = "EVAL \"return redis.call('append', KEYS[1], '2')\" 1 k\n";
+	struct story *story = begin_busy();
+	size_t done = 0;
+
+	check(story, "PEXPIRE k 1000\n", ":1 ");
+	front_session_run(&story->front, (const uint8_t *)script, strlen(script), &done,
+			  &story->output);
+	story->front.has_overrun = true;
+	story->host.pools.time.rests_until_ms = story->host.core->now_ms + 100;
+	for (uint32_t i = 0; i < 4; i++)
+		turn(story);
+	unit_cluster_advance(&story->cluster, 100);
+	check(story, "PTTL k\n", ":2 :900 ");
+	CU_ASSERT_EQUAL(step_writes(story), 1);
+	end(story);
+}
+
 static void a_tentative_round_without_a_write_runs_again_unreserved(void)
 {
 	struct story *story = begin_busy();
@@ -747,6 +767,7 @@ int main(void)
 		UNIT_TEST(a_write_without_an_answer_is_not_repeated),
 		UNIT_TEST(a_read_outlives_an_unanswered_write_unless_its_client_writes_again),
 		UNIT_TEST(only_a_tentative_round_takes_commands_that_come_after_its_read),
+		UNIT_TEST(a_command_that_joins_late_sees_the_present_ttl),
 		UNIT_TEST(a_tentative_round_without_a_write_runs_again_unreserved),
 		UNIT_TEST(a_refused_write_fails_no_command_before_it),
 		UNIT_TEST(rounds_are_tentative_again_after_a_lost_reservation),
