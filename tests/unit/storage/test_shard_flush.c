@@ -2,6 +2,7 @@
 /* Flushes: what a partition had is absent and not counted from that moment on, and its memory comes back. */
 #include "storage/partition_export.h"
 #include "storage/base/version.h"
+#include "storage/shard_state.h"
 #include "tests/unit/storage/shard_fixture.h"
 
 #define KEYS 1000u
@@ -142,6 +143,21 @@ static void the_newest_flush_counts(void)
 }
 
 /* The memory of flushed items is on its way: a write is put off, not refused. */
+static void frequent_flushes_do_not_keep_the_sweep_from_any_slot(void)
+{
+	struct fixture fixture;
+
+	open_with_keys(&fixture, 2);
+	shard_flush(fixture.shard, 1, 0);
+	for (uint32_t i = 0; i < KEYS / 10; i++) {
+		shard_flush(fixture.shard, 0, 0);
+		shard_sweep_flushed(fixture.shard, 32);
+	}
+	CU_ASSERT_EQUAL(index_entries(fixture.shard->index), 0);
+	sweep(&fixture);
+	fixture_close(&fixture);
+}
+
 static void a_full_node_has_room_after_a_flush(void)
 {
 	struct fixture_options options = { .memory_bytes = 1 << 20,
@@ -250,6 +266,7 @@ int main(void)
 		UNIT_TEST(other_partitions_keep_what_they_have),
 		UNIT_TEST(a_flush_to_come_takes_what_is_written_until_then),
 		UNIT_TEST(the_newest_flush_counts),
+		UNIT_TEST(frequent_flushes_do_not_keep_the_sweep_from_any_slot),
 		UNIT_TEST(a_full_node_has_room_after_a_flush),
 		UNIT_TEST(counts_are_those_of_a_model),
 		UNIT_TEST(a_frozen_partition_is_flushed_when_it_is_thawed),
