@@ -26,7 +26,7 @@ static uint32_t count_moves(const struct sim *sim)
 static bool are_even_shares_promised(const struct sim *sim)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
-		if (sim->servers[i].is_auto_changed)
+		if (sim->servers[i].node && !sim->servers[i].node->options.is_auto)
 			return false;
 	}
 	return sim->is_auto && !sim->has_moved_by_hand && sim->options.balance == BALANCE_UNKNOWN &&
