@@ -16,6 +16,7 @@
 #define FIELDS_MAX WIRE_HASH_FIELDS_MAX
 static_assert(FIELDS_MAX == 1000, "the errors name the limit");
 #define BUCKET_COUNT 2048u
+#define ONE_FIELD_BUCKET_COUNT 2u
 static_assert(BUCKET_COUNT > FIELDS_MAX, "each search ends at a free slot");
 /* HSCAN matches all names in one turn. This limits their bytes times those of the pattern. */
 #define MATCH_STEPS_MAX (1u << 23)
@@ -26,6 +27,8 @@ struct fields {
 	uint32_t packed_count;
 	/* The list has so many fields. */
 	uint32_t count;
+	/* The table uses only the buckets up to this one, which is a power of two minus 1. */
+	uint32_t bucket_mask;
 	/* This hash table has open addressing. A bucket holds a field's index plus 1, or 0. */
 	uint16_t buckets[BUCKET_COUNT];
 	/* These hashes of the names spare a search most comparisons. */
@@ -43,10 +46,12 @@ static struct resp_word *pair_at(struct fields *fields, size_t index)
 	return &fields->words[2 * index];
 }
 
-static void clear(struct fields *fields)
+/* Empties the list. It may then get fewer fields than 'bucket_count'. */
+static void clear(struct fields *fields, uint32_t bucket_count)
 {
 	fields->count = 0;
-	memset(fields->buckets, 0, sizeof(fields->buckets));
+	fields->bucket_mask = bucket_count - 1;
+	memset(fields->buckets, 0, bucket_count * sizeof(fields->buckets[0]));
 }
 
 /* Appends a field to the hash's list. Returns false if the hash is full. */
@@ -56,12 +61,13 @@ static bool add_field(struct fields *fields, struct resp_word name, struct resp_
 
 	if (fields->packed_count + fields->count == FIELDS_MAX)
 		return false;
+	assert(fields->count < fields->bucket_mask);
 	pair_at(fields, fields->count)[0] = name;
 	pair_at(fields, fields->count)[1] = value;
 	fields->digests[fields->count++] = at;
-	while (fields->buckets[at % BUCKET_COUNT] != 0)
+	while (fields->buckets[at & fields->bucket_mask] != 0)
 		at++;
-	fields->buckets[at % BUCKET_COUNT] = (uint16_t)fields->count;
+	fields->buckets[at & fields->bucket_mask] = (uint16_t)fields->count;
 	return true;
 }
 
@@ -70,8 +76,8 @@ static struct resp_word *find_value(struct fields *fields, struct resp_word name
 {
 	const uint32_t digest = wire_key_hash(name.at, name.size);
 
-	for (uint32_t at = digest; fields->buckets[at % BUCKET_COUNT] != 0; at++) {
-		const uint32_t i = fields->buckets[at % BUCKET_COUNT] - 1u;
+	for (uint32_t at = digest; fields->buckets[at & fields->bucket_mask] != 0; at++) {
+		const uint32_t i = fields->buckets[at & fields->bucket_mask] - 1u;
 
 		if (fields->digests[i] == digest &&
 		    resp_word_compare(*pair_at(fields, i), name) == 0)
@@ -103,7 +109,7 @@ static bool unpack(struct fields *fields, struct resp_word packed)
 {
 	const uint8_t *at = packed.at, *end = at ? at + packed.size : NULL;
 
-	clear(fields);
+	clear(fields, BUCKET_COUNT);
 	fields->before = fields->behind = (struct resp_word){ (const uint8_t *)"", 0 };
 	fields->packed_count = 0;
 	while (at != end) {
@@ -152,7 +158,7 @@ static void unpack_one(struct fields *fields, const struct resp_working_copy *wo
 
 	while (at != end && read_field(&at, end, &name, &value) && !is_same_name(name, *wanted))
 		field = at;
-	clear(fields);
+	clear(fields, ONE_FIELD_BUCKET_COUNT);
 	fields->before = (struct resp_word){ begin, (uint32_t)(field - begin) };
 	fields->behind = (struct resp_word){ at, (uint32_t)(end - at) };
 	fields->packed_count = working->field_count - (uint32_t)(field != at);
@@ -403,7 +409,7 @@ static struct resp_reply delete_fields(const struct resp_action *action,
 		if (value)
 			value->at = NULL;
 	}
-	clear(fields);
+	clear(fields, fields->bucket_mask + 1);
 	for (uint32_t i = 0; i < count_before; i++) {
 		if (pair_at(fields, i)[1].at)
 			add_field(fields, pair_at(fields, i)[0], pair_at(fields, i)[1]);
