@@ -379,12 +379,18 @@ static inline void proxy_reservation_note_conflict(struct proxy_reservation *res
 		reservation->level++;
 }
 
+/* Forgets the reservation without telling the key's owner, as when a write has released it. */
+static inline void proxy_reservation_forget(struct proxy_reservation *reservation)
+{
+	reservation->options = 0;
+}
+
 /* Notes that the holder's write has succeeded 'ms' after its read, and so has released the key. If
  * the shortest time was enough, the earlier conflicts had another cause, such as a migration.
  */
 static inline void proxy_reservation_note_write(struct proxy_reservation *reservation, uint64_t ms)
 {
-	reservation->options = 0;
+	proxy_reservation_forget(reservation);
 	if (ms < WIRE_RESERVATION_MS)
 		reservation->level = 0;
 }
@@ -394,12 +400,6 @@ static inline void proxy_reservation_note_write(struct proxy_reservation *reserv
  */
 void proxy_reservation_end(struct proxy *proxy, struct proxy_reservation *reservation,
 			   const uint8_t *key, uint16_t key_size);
-
-/* Forgets the reservation without telling the key's owner, as when a write has released it. */
-static inline void proxy_reservation_forget(struct proxy_reservation *reservation)
-{
-	reservation->options = 0;
-}
 
 /* Sets the options that reserve or release a key, or 0, on a request that proxy_ask_alone() has
  * just made.

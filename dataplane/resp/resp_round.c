@@ -142,12 +142,12 @@ bool resp_round_end(struct resp_update *update)
 	return go_to(update, UPDATE_BEGIN);
 }
 
-bool resp_round_end_unconfirmed(struct resp_update *update)
+bool resp_round_end_unwritten(struct resp_update *update)
 {
 	/* A key that rounds reserve and do not write is not busy, as for a limiter at its limit. */
-	if (!is_guessed(update))
+	if (update->reservation.options != 0 && !update->is_renaming)
 		resp_hint_busy(hints_of(update), update->hash, 0);
-	update->needs_confirmed = true;
+	update->needs_confirmed |= update->round.is_tentative;
 	return resp_round_end(update);
 }
 

@@ -63,7 +63,7 @@ struct resp_update {
 		bool needs_ttl;
 		/* The owner's answer to the round's read came at this time. */
 		uint64_t read_ms;
-		/* So much time has been taken off the TTL that the round has read. */
+		/* The working copy's TTL is what was left at this time. */
 		uint64_t aged_ms;
 		/* The round's write was refused with this error. A cache deletes the key before the
 		 * client gets the error.
@@ -161,10 +161,10 @@ struct front_waker resp_round_waker(struct resp_update *update);
  */
 bool resp_round_end(struct resp_update *update);
 
-/* Ends a tentative round that cannot confirm its working copy. Its slots run again, on a value that
- * the replicas have.
+/* Ends a round that has written nothing. A tentative one has then confirmed nothing, so its slots
+ * run again, on a value that the replicas have.
  */
-bool resp_round_end_unconfirmed(struct resp_update *update);
+bool resp_round_end_unwritten(struct resp_update *update);
 
 /* Ends the reply slots of the round with the result of its last operation. A slot that only reads
  * does not fail with a write, but stays for the next round, unless it could then see a later write

@@ -180,7 +180,7 @@ bool resp_update_read_key(struct resp_update *update)
 	if (round->request.outcome != PROXY_ANSWERED ||
 	    (round->needs_ttl && round->ttl.outcome != PROXY_ANSWERED))
 		return resp_round_finish(update, PROXY_NOT_APPLIED, 0);
-	round->read_ms = front_now_ms(update->host);
+	round->read_ms = round->aged_ms = front_now_ms(update->host);
 	if (round->needs_ttl && round->ttl.reply.status == WIRE_OK)
 		take_time(update);
 	if (reply->status == WIRE_OK && !needs_only_version(update)) {

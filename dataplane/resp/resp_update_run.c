@@ -124,18 +124,19 @@ static bool fetch_wanted(struct resp_update *update, uint32_t count, bool has_as
 	return resp_update_begin_parts(update, has_asked ? FRONT_VALUE_ALL : update->round.wanted);
 }
 
-/* Takes the time since the read off the key's TTL, for the slots that have come meanwhile. If the
- * key has expired by now, the round's write fails and they run again.
+/* Takes the time that has passed off the key's TTL, for the slots that have come meanwhile. If the
+ * key that was read has expired by now, the round's write fails and they run again. A new TTL
+ * without a date stays as it is, because it counts from the write.
  */
 static void age_ttl(struct resp_update *update)
 {
 	struct round *round = &update->round;
-	const uint64_t ms = front_now_ms(update->host) - round->read_ms - round->aged_ms;
+	struct resp_working_copy *working = &round->working;
+	const uint64_t now_ms = front_now_ms(update->host);
 
-	if (!round->needs_ttl || round->working.has_new_ttl || round->working.ttl_ms <= 0)
-		return;
-	round->working.ttl_ms = RTE_MAX(round->working.ttl_ms - (int64_t)ms, 1);
-	round->aged_ms += ms;
+	if (working->ttl_ms > 0 && (!working->has_new_ttl || working->date_ms != 0))
+		working->ttl_ms = RTE_MAX(working->ttl_ms - (int64_t)(now_ms - round->aged_ms), 1);
+	round->aged_ms = now_ms;
 }
 
 bool resp_update_run(struct resp_update *update)
@@ -177,12 +178,5 @@ bool resp_update_run(struct resp_update *update)
 		else
 			resp_round_finish_first(update);
 	}
-	if (round->count > 0)
-		return go_to(update, UPDATE_WRITE);
-	/* The round has reserved the key but written nothing, as a rate limiter does at its limit.
-	 * So the key no longer counts as busy.
-	 */
-	if (update->reservation.options != 0 && !update->is_renaming)
-		resp_hint_busy(hints_of(update), update->hash, 0);
-	return resp_round_end(update);
+	return round->count > 0 ? go_to(update, UPDATE_WRITE) : resp_round_end_unwritten(update);
 }

@@ -83,7 +83,7 @@ bool resp_update_write_key(struct resp_update *update)
 
 	assert(update->round.count > 0);
 	if (update->round.is_tentative && !can_confirm(&update->round))
-		return resp_round_end_unconfirmed(update);
+		return resp_round_end_unwritten(update);
 	if (!needs_write(&update->round))
 		return resp_round_finish(update, PROXY_ANSWERED, WIRE_OK);
 	op = write_of(update);
@@ -141,7 +141,7 @@ bool resp_update_end_writing(struct resp_update *update, uint8_t outcome, uint8_
 	    status == WIRE_VERSION_MISMATCH)
 		return resp_round_meet_conflict(update);
 	if (status != WIRE_OK && update->round.is_tentative)
-		return resp_round_end_unconfirmed(update);
+		return resp_round_end_unwritten(update);
 	if ((status == WIRE_NO_SPACE || status == WIRE_TOO_LARGE) && update->round.working.value.at)
 		return meet_limit(update, status);
 	if (status == WIRE_OK) {

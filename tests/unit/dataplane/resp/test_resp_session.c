@@ -633,24 +633,41 @@ static void only_a_tentative_round_takes_commands_that_come_after_its_read(void)
 	end(story);
 }
 
-/* The round stands still after its read, because its script waits for a share of the thread's time. */
-static void a_command_that_joins_late_sees_the_present_ttl(void)
+#define APPENDING_SCRIPT "EVAL \"return redis.call('append', KEYS[1], '2')\" 1 k\n"
+
+/* The round stands still for 100 ms after its read, because a script of 'input' waits for a share
+ * of the thread's time. Then a PTTL joins it.
+ */
+static void join_late(struct story *story, const char *input, const char *expected)
 {
-	static const char script[] = "EVAL \"return redis.call('append', KEYS[1], '2')\" 1 k\n";
-	struct story *story = begin_busy();
 	size_t done = 0;
 
-	check(story, "PEXPIRE k 1000\n", ":1 ");
-	front_session_run(&story->front, (const uint8_t *)script, strlen(script), &done,
+	front_session_run(&story->front, (const uint8_t *)input, strlen(input), &done,
 			  &story->output);
 	story->front.has_overrun = true;
 	story->host.pools.time.rests_until_ms = story->host.core->now_ms + 100;
 	for (uint32_t i = 0; i < 4; i++)
 		turn(story);
 	unit_cluster_advance(&story->cluster, 100);
-	check(story, "PTTL k\n", ":2 :900 ");
+	check(story, "PTTL k\n", expected);
 	CU_ASSERT_EQUAL(step_writes(story), 1);
 	end(story);
+}
+
+static void a_command_that_joins_late_sees_the_present_ttl(void)
+{
+	struct story *story = begin_busy();
+
+	check(story, "PEXPIRE k 1000\n", ":1 ");
+	join_late(story, APPENDING_SCRIPT, ":2 :900 ");
+	story = begin_busy();
+	join_late(story,
+		  text("MULTI\nPEXPIREAT k %" PRIu64 "\n" APPENDING_SCRIPT "EXEC\n",
+		       front_calendar_ms(&story->host) + 1000),
+		  "~*2 :1 :2 :900 ");
+	/* A new TTL counts from the round's write. */
+	join_late(begin_busy(), "MULTI\nPEXPIRE k 1000\n" APPENDING_SCRIPT "EXEC\n",
+		  "~*2 :1 :2 :1000 ");
 }
 
 static void a_tentative_round_without_a_write_runs_again_unreserved(void)
