@@ -116,10 +116,10 @@ static __attribute__((noinline)) void note_expiry(struct partition *partition,
 {
 	struct slot_space *space = partition->space;
 
-	if (old && item_has_expiry(old) && item_expires_at_ms(old) <= item_expires_at_ms(item))
+	if (old && is_key(old) && item_has_expiry(old) &&
+	    item_expires_at_ms(old) <= item_expires_at_ms(item))
 		return;
-	/* count_key() does this for a new key. */
-	if (old && is_key(item))
+	if (is_key(item))
 		database_keys_note_expiry(&partition->databases.keys[database_of(item)], item);
 	*partition_minute_at(partition, item->slot) = minute_of(item_expires_at_ms(item));
 	if (!space->has_minutes)
@@ -136,8 +136,6 @@ static inline void count_key(struct partition *partition, const struct item *ite
 
 	if (unlikely(keys->count == 0))
 		__atomic_store_n(&keys->expires_first_ms, UINT64_MAX, __ATOMIC_RELAXED);
-	if (count == 1)
-		database_keys_note_expiry(keys, item);
 	counter_add(&keys->count, count);
 }
 
@@ -238,16 +236,17 @@ count_and_tell(struct partition *partition, const struct item *item, const struc
 void partition_note_put(struct partition *partition, const struct item *item,
 			const struct item *old)
 {
-	if (item_has_expiry(item))
-		note_expiry(partition, item, old);
 	if (unlikely(!old || ((item_flags(item) | item_flags(old)) & ITEM_UNUSUAL) ||
 		     item_has_expiry(item) != item_has_expiry(old))) {
 		count_and_tell(partition, item, old);
-		return;
+	} else {
+		count_replaced(partition, item, old);
+		if (unlikely(partition->is_watched) && is_new_write(item, old))
+			tell_put(partition, item, old);
 	}
-	count_replaced(partition, item, old);
-	if (unlikely(partition->is_watched) && is_new_write(item, old))
-		tell_put(partition, item, old);
+	/* This comes last, because a database's first key resets its earliest expiry. */
+	if (item_has_expiry(item))
+		note_expiry(partition, item, old);
 }
 
 static bool is_empty(const struct partition *partition)
