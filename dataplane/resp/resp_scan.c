@@ -4,6 +4,9 @@
  * visit begins again when the partition has moved. A count or flush of a partition usually takes
  * one short request, so these commands visit many partitions at once, in shared datagrams.
  *
+ * A reply grows after its command was admitted. While memory is short, listings therefore enlarge
+ * their replies one at a time, and a SCAN replies after each page.
+ *
  * It runs on the thread that serves the connection.
  */
 #include "dataplane/resp/resp_scan.h"
@@ -67,8 +70,8 @@ struct resp_scan {
 	uint8_t verb;
 	uint8_t database;
 	bool may_have_written;
-	/* This is the time since which the proxy has had no free datagram for the scan, or 0 if the
-	 * scan could send.
+	/* Since this time the scan has lacked a datagram, or memory for its reply. It is 0 if the
+	 * scan could go on.
 	 */
 	uint64_t starved_ms;
 	uint32_t next_partition;
@@ -251,6 +254,8 @@ void resp_scan_destroy(struct resp_scan *scan)
 		return;
 	host = scan->front->host;
 	front_session_set_listing(scan->front, false);
+	if (resp_host_of(host)->leading_scan == scan)
+		resp_host_of(host)->leading_scan = NULL;
 	for (struct visit *visit = scan->visits; visit < scan->visits + scan->visit_count;
 	     visit++) {
 		if (visit->request.datagram)
@@ -259,6 +264,31 @@ void resp_scan_destroy(struct resp_scan *scan)
 	}
 	resp_buffer_clear(host, &scan->found);
 	front_block_free(host, scan);
+}
+
+/* ---- memory for the reply ---- */
+
+/* Admitted commands can fill the budget, so their replies share a stage above it. The rest is left
+ * to the leading scan and to other commands.
+ */
+static bool is_memory_short(const struct front_host *host)
+{
+	return host->large_size - front_memory_borrowed(host) >
+	       host->large_size_max + FRONT_STAGE_SIZE;
+}
+
+/* Returns whether the scan may add a page to its reply now. Scans that hold memory could all wait
+ * for each other, so the first one that finds it short takes the lead, and goes on to its end.
+ */
+static bool may_enlarge_reply(const struct resp_scan *scan)
+{
+	struct resp_host *state = resp_host_of(scan->front->host);
+
+	if (!is_memory_short(scan->front->host))
+		return true;
+	if (!state->leading_scan)
+		state->leading_scan = scan;
+	return state->leading_scan == scan;
 }
 
 /* ---- answers ---- */
@@ -466,6 +496,27 @@ static struct resp_reply conclude(struct resp_scan *scan)
 	return resp_reply_of_buffer(host, &scan->found);
 }
 
+/* Lets the scan be polled until it can go on. After PROXY_DEADLINE_MS it ends with 'error'. */
+static struct resp_reply starve(struct resp_scan *scan, struct resp_reply error)
+{
+	const uint64_t now_ms = front_now_ms(scan->front->host);
+
+	if (scan->starved_ms == 0)
+		scan->starved_ms = now_ms;
+	if (now_ms < scan->starved_ms + PROXY_DEADLINE_MS)
+		return resp_nothing();
+	scan->error = error;
+	return conclude(scan);
+}
+
+/* Whether a SCAN replies now, although partitions are left. */
+static bool has_enough(const struct resp_scan *scan)
+{
+	const uint32_t pages_max = is_memory_short(scan->front->host) ? 1 : SCAN_PAGES_MAX;
+
+	return scan->verb == RESP_SCAN && (scan->keys_left <= 0 || scan->page_count >= pages_max);
+}
+
 /* Advances the scan, and returns its reply, or RESP_NOTHING while it goes on. It requests further
  * pages of keys only when all open requests are answered.
  */
@@ -479,23 +530,23 @@ struct resp_reply resp_scan_run(struct resp_scan *scan)
 	for (uint32_t i = 0; i < scan->visit_count; i++)
 		take_answers(scan, &scan->visits[i]);
 	for (uint32_t i = 0; i < scan->visit_count; i++) {
-		if (!match_keys(scan, &scan->visits[i]))
+		struct visit *visit = &scan->visits[i];
+
+		if (visit->done_size < visit->keys_size && !may_enlarge_reply(scan))
+			return starve(scan, resp_no_memory());
+		if (!match_keys(scan, visit))
 			return resp_nothing();
-		move_on(scan, &scan->visits[i]);
-		is_open |= scan->visits[i].is_open;
+		move_on(scan, visit);
+		is_open |= visit->is_open;
 	}
-	if (!is_open || scan->error.kind != RESP_NOTHING || scan->keys_left <= 0 ||
-	    (scan->verb == RESP_SCAN && scan->page_count >= SCAN_PAGES_MAX))
+	if (!is_open || scan->error.kind != RESP_NOTHING || has_enough(scan))
 		return conclude(scan);
 	if (!front_time_ask(front, front_waker_of_slot(front)))
 		return resp_nothing();
 	ask_pages(scan);
-	if (front->open_count > 0)
-		scan->starved_ms = 0;
-	else if (scan->starved_ms == 0)
-		scan->starved_ms = front_now_ms(front->host);
-	else if (front_now_ms(front->host) >= scan->starved_ms + PROXY_DEADLINE_MS)
-		scan->error = resp_failure(PROXY_NOT_APPLIED, 0);
+	if (front->open_count == 0)
+		return starve(scan, resp_failure(PROXY_NOT_APPLIED, 0));
+	scan->starved_ms = 0;
 	return resp_nothing();
 }
 

@@ -29,7 +29,7 @@ struct resp_reply resp_scan_run(struct resp_scan *scan);
 /* Frees a scan for which no answer will come any more. Accepts NULL. */
 void resp_scan_destroy(struct resp_scan *scan);
 
-/* Whether the scan could send nothing, because all datagrams are in use. */
+/* Whether the scan must be polled, because others use all datagrams, or the memory for its reply. */
 bool resp_scan_is_starved(const struct resp_scan *scan);
 
 #endif

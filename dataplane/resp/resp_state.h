@@ -36,6 +36,8 @@ struct resp_host {
 	/* This list holds the updates that are ready to run, oldest first. */
 	struct resp_update *ready;
 	struct resp_update *ready_last;
+	/* While memory is short, only this listing of keys may enlarge its reply. It may be NULL. */
+	const struct resp_scan *leading_scan;
 	/* The thread's updates take so many bytes, at RESP_UPDATE_SIZE each. */
 	uint64_t updates_size;
 	/* So many sessions were opened since the start. */

@@ -132,7 +132,7 @@ void request_keys(const struct execution *e)
 	const bool begins_count = wanted.count_max == 0 && wanted.slot == 0;
 	struct key_walk walk;
 
-	if (room < LISTED_SIZE_MAX) {
+	if (room < (wanted.count_max > 0 ? LISTED_SIZE_MAX : 0)) {
 		reply(e, WIRE_TOO_LARGE, 0);
 		return;
 	}

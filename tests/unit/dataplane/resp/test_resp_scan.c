@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* DBSIZE needs one request for each partition, and listings take long pages. */
+/* DBSIZE needs one request for each partition, and listings take long pages and share memory. */
 #include "dataplane/resp/resp_key.h"
 #include "tests/unit/dataplane/resp/resp_story.h"
 
@@ -24,6 +24,9 @@ static uint64_t cost_of(struct story *story, const char *input, const char *expe
 /* Stores so many keys of 'size' digits in partition 1, which node 1 owns. */
 static void fill(struct story *story, uint32_t count, int size, const char *options)
 {
+	/* The background work that enlarges the index would also sweep, so few keys get none. */
+	const bool needs_larger_index = count > 2000;
+
 	for (uint32_t i = 0; count > 0; i++) {
 		char key[WIRE_KEY_SIZE_MAX + 1];
 		uint8_t room[WIRE_KEY_SIZE_MAX];
@@ -36,6 +39,8 @@ static void fill(struct story *story, uint32_t count, int size, const char *opti
 			continue;
 		check(story, text("SET %s v %s\n", key, options), "+OK ");
 		count--;
+		if (needs_larger_index)
+			unit_node_turn(&story->cluster.nodes[1]);
 	}
 }
 
@@ -95,6 +100,35 @@ static void a_large_database_is_not_scanned_for_its_expired_keys(void)
 	end(story);
 }
 
+/* The manual gives these limits. They count all keys of the partition, and expired ones too. */
+static void a_small_database_is_exact_up_to_a_size_of_its_partition(void)
+{
+	struct story *story = begin_with_segments();
+
+	fill(story, 4096 - 256, 8, "");
+	check(story, "SELECT 1\n", "+OK ");
+	fill(story, 256, 8, "");
+	fill(story, 6, 8, "PX 100");
+	unit_cluster_advance(&story->cluster, 100);
+	check(story, "DBSIZE\nSELECT 0\n", ":250 +OK ");
+	fill(story, 1, 9, "");
+	CU_ASSERT_EQUAL(cost_of(story, "SELECT 1\nDBSIZE\n", "+OK :256 "), UNIT_CLUSTER_PARTITIONS);
+	end(story);
+}
+
+/* The new keys replace flushed items that would have expired earlier. */
+static void keys_that_replace_flushed_ones_expire_from_the_count(void)
+{
+	struct story *story = begin_with_segments();
+
+	fill(story, 5, 8, "PX 100");
+	check(story, "FLUSHALL\n", "+OK ");
+	fill(story, 5, 8, "PX 200");
+	unit_cluster_advance(&story->cluster, 200);
+	check(story, "DBSIZE\n", ":0 ");
+	end(story);
+}
+
 static void flushed_keys_never_count(void)
 {
 	struct story *story = begin_with_segments();
@@ -135,15 +169,150 @@ static void an_earlier_release_gets_short_pages(void)
 	end(story);
 }
 
+/* ---- several clients at once ---- */
+
+struct client {
+	struct resp_session session;
+	size_t done;
+	bool is_answered;
+	/* These are the first bytes of the reply. */
+	char head[64];
+};
+
+static void run_client(struct client *client, const char *input)
+{
+	static uint8_t bytes[OUTPUT_SIZE];
+	struct front_output output;
+	bool has_room;
+
+	do {
+		output = (struct front_output){ .bytes = bytes, .size = sizeof(bytes) };
+		has_room = front_session_run(&client->session.front, (const uint8_t *)input,
+					     strlen(input), &client->done, &output);
+		if (!client->head[0])
+			memcpy(client->head, bytes, RTE_MIN(output.used, sizeof(client->head) - 1));
+	} while (!has_room);
+	client->is_answered = client->head[0] && !client->session.front.first;
+}
+
+/* Another client's value leaves less room in the reply than a long key would take in a listing. */
+static void a_count_fits_at_the_end_of_a_datagram(void)
+{
+	struct story *story = begin(2, 1);
+	struct client other = { 0 };
+	char key[16];
+
+	check(story, set_large(key_in(1, key), 1150), "+OK ");
+	front_session_init(&other.session.front, &story->host, &resp_dialect);
+	run_client(&other, text("GET %s\n", key));
+	CU_ASSERT_EQUAL(cost_of(story, "DBSIZE\n", ":1 "), UNIT_CLUSTER_PARTITIONS);
+	resp_dialect.close(&other.session.front);
+	end(story);
+}
+
+/* All clients send the command at once, with the memory budget of a node of 32 MB. Their replies
+ * would take many times that. Returns how many replies are like 'expected'.
+ */
+static uint32_t list_at_once(uint32_t count, const char *input, const char *expected)
+{
+	struct story *story = begin_with_segments();
+	struct client *clients = calloc(count, sizeof(*clients));
+	uint32_t answered = 0, good = 0;
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(clients);
+	fill(story, 3000, 240, "");
+	story->host.large_size_max = 2u << 20;
+	for (uint32_t i = 0; i < count; i++)
+		front_session_init(&clients[i].session.front, &story->host, &resp_dialect);
+	for (uint32_t turns = 0; turns < 100000 && answered < count; turns++) {
+		answered = 0;
+		for (uint32_t i = 0; i < count; i++) {
+			run_client(&clients[i], input);
+			answered += clients[i].is_answered;
+		}
+		turn(story);
+	}
+	for (uint32_t i = 0; i < count; i++) {
+		good += is_like(clients[i].head, expected);
+		resp_dialect.close(&clients[i].session.front);
+	}
+	free(clients);
+	end(story);
+	return good;
+}
+
+static void many_scans_share_the_memory_for_their_replies(void)
+{
+	CU_ASSERT_EQUAL(list_at_once(300, "SCAN 0 COUNT 3000\n", "*2\r\n~"), 300);
+}
+
+static void many_listings_of_all_keys_wait_their_turn(void)
+{
+	CU_ASSERT_EQUAL(list_at_once(30, "KEYS *\n", "*3000\r\n~"), 30);
+}
+
+/* Takes all memory that is not kept for the listing whose turn it is. */
+static void *take_memory(struct story *story)
+{
+	void *block = front_block_calloc(&story->host, HEARD_SIZE + FRONT_STAGE_SIZE);
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(block);
+	return block;
+}
+
+/* A page has 34 of these keys. */
+static void a_scan_ends_early_while_memory_is_short(void)
+{
+	struct story *story = begin_with_segments();
+	void *block;
+
+	fill(story, 200, 240, "");
+	block = take_memory(story);
+	check(story, "SCAN 1 COUNT 200\n", "*2 $~ *33 ~");
+	front_block_free(&story->host, block);
+	check(story, "SCAN 1 COUNT 200\n", "*2 $~ *200 ~");
+	end(story);
+}
+
+/* The other client stands still while its listing has the turn. */
+static void a_listing_waits_for_memory_until_its_deadline(void)
+{
+	struct story *story = begin_with_segments();
+	struct client other = { 0 };
+	void *block;
+
+	fill(story, 200, 240, "");
+	front_session_init(&other.session.front, &story->host, &resp_dialect);
+	run_client(&other, "KEYS *\n");
+	give_text(story, "KEYS *\n");
+	turn(story);
+	block = take_memory(story);
+	run_client(&other, "KEYS *\n");
+	pass_ms(story, PROXY_DEADLINE_MS - 100);
+	CU_ASSERT_PTR_NOT_NULL(story->front.first);
+	pass_ms(story, 200);
+	check(story, "", "-OOM ~");
+	resp_dialect.close(&other.session.front);
+	front_block_free(&story->host, block);
+	end(story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(each_database_is_counted_without_a_scan),
 		UNIT_TEST(a_small_database_is_counted_without_its_expired_keys),
 		UNIT_TEST(a_large_database_is_not_scanned_for_its_expired_keys),
+		UNIT_TEST(a_small_database_is_exact_up_to_a_size_of_its_partition),
+		UNIT_TEST(keys_that_replace_flushed_ones_expire_from_the_count),
 		UNIT_TEST(flushed_keys_never_count),
 		UNIT_TEST(a_listing_takes_long_pages),
 		UNIT_TEST(an_earlier_release_gets_short_pages),
+		UNIT_TEST(a_count_fits_at_the_end_of_a_datagram),
+		UNIT_TEST(many_scans_share_the_memory_for_their_replies),
+		UNIT_TEST(many_listings_of_all_keys_wait_their_turn),
+		UNIT_TEST(a_scan_ends_early_while_memory_is_short),
+		UNIT_TEST(a_listing_waits_for_memory_until_its_deadline),
 		{ NULL, NULL },
 	};
 
