@@ -70,7 +70,13 @@ static uint8_t note_answer(void *context, struct proxy_request *request)
 	return 0;
 }
 
-struct resp_reply resp_wait_begin(struct resp_session *session, const struct resp_command *command)
+size_t resp_wait_size(const struct front_host *host)
+{
+	return sizeof(struct resp_wait) + host->partition_count * sizeof(struct owner);
+}
+
+struct resp_reply resp_wait_begin(struct resp_session *session, const struct resp_command *command,
+				  uint8_t kind)
 {
 	struct front_host *host = session->front.host;
 	int64_t wanted_count = 0, timeout_ms = 0;
@@ -80,10 +86,10 @@ struct resp_reply resp_wait_begin(struct resp_session *session, const struct res
 
 	if (error.kind == RESP_ERROR)
 		return error;
-	wait = front_block_calloc(host,
-				  sizeof(*wait) + host->partition_count * sizeof(struct owner));
+	wait = front_block_calloc(host, resp_wait_size(host));
 	if (!wait)
 		return resp_no_memory();
+	front_block_assign(host, wait, kind);
 	wait->caller.answered = note_answer;
 	wait->session = session;
 	wait->wanted_count = wanted_count;

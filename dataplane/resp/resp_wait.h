@@ -31,8 +31,14 @@ static inline void resp_wait_note_write(struct resp_session *session, uint32_t f
 /* Returns the reply of a WAIT that cannot block, as in a transaction: 0, or an error. */
 struct resp_reply resp_wait_at_once(const struct resp_command *command);
 
-/* Adds a reply slot for the WAIT. Returns RESP_NOTHING, or an error. */
-struct resp_reply resp_wait_begin(struct resp_session *session, const struct resp_command *command);
+/* Returns the bytes of memory that a WAIT holds until its reply. */
+size_t resp_wait_size(const struct front_host *host);
+
+/* Adds a reply slot for the WAIT, whose memory was granted under the enum front_kind 'kind'. Returns
+ * RESP_NOTHING, or an error.
+ */
+struct resp_reply resp_wait_begin(struct resp_session *session, const struct resp_command *command,
+				  uint8_t kind);
 
 /* Returns the reply, or RESP_NOTHING if it must be polled again. All earlier commands are done. */
 struct resp_reply resp_wait_run(struct resp_wait *wait);

@@ -186,6 +186,35 @@ static void a_closed_connection_frees_its_wait(void)
 	end(story);
 }
 
+/* Together, these WAITs need more memory than the thread has. */
+static void many_waits_queue_for_memory(void)
+{
+	static const char input[] = "WAIT 2 5\n";
+	static uint8_t bytes[OUTPUT_SIZE];
+	static struct resp_session sessions[2000];
+	static size_t done[RTE_DIM(sessions)];
+	struct story *story = begin_with_replica();
+	uint32_t good_count = 0;
+
+	story->host.large_size_max = 1u << 20;
+	for (size_t i = 0; i < RTE_DIM(sessions); i++)
+		front_session_init(&sessions[i].front, &story->host, &resp_dialect);
+	for (uint32_t ms = 0; ms < 500 && good_count < RTE_DIM(sessions); ms++) {
+		for (size_t i = 0; i < RTE_DIM(sessions); i++) {
+			struct front_output output = { .bytes = bytes, .size = sizeof(bytes) };
+
+			front_session_run(&sessions[i].front, (const uint8_t *)input, strlen(input),
+					  &done[i], &output);
+			good_count += output.used > 0 && bytes[0] == ':';
+		}
+		run_for(story, 1);
+	}
+	CU_ASSERT_EQUAL(good_count, RTE_DIM(sessions));
+	for (size_t i = 0; i < RTE_DIM(sessions); i++)
+		resp_dialect.close(&sessions[i].front);
+	end(story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -196,6 +225,7 @@ int main(void)
 		UNIT_TEST(a_copy_beyond_the_configured_ones_does_not_count),
 		UNIT_TEST(a_new_owner_may_lack_a_write),
 		UNIT_TEST(a_closed_connection_frees_its_wait),
+		UNIT_TEST(many_waits_queue_for_memory),
 		{ NULL, NULL },
 	};
 
