@@ -47,11 +47,12 @@ void clock_poll_hear(struct clock_poll *poll, int64_t now_ms, uint32_t sequence,
 	poll->vote_count = MAX(poll->vote_count, i + 1);
 }
 
-bool clock_poll_is_answered(const struct clock_poll *poll, int64_t now_ms, uint32_t other_count)
+bool clock_poll_is_answered(const struct clock_poll *poll, int64_t now_ms, uint32_t other_count,
+			    int64_t wait_ms)
 {
 	return poll->vote_count > 0 &&
 	       (poll->vote_count >= MIN(other_count, CLOCK_POLL_VOTES_MAX) ||
-		now_ms >= poll->answered_ms + CLOCK_POLL_WAIT_MS);
+		now_ms >= poll->answered_ms + wait_ms);
 }
 
 struct clock_side clock_poll_ahead(const struct clock_poll *poll, int64_t lead_ms)

@@ -15,7 +15,7 @@
 #define CLOCK_POLL_VOTES_MAX 4u
 /* Rounds of PINGs are at least so far apart. */
 #define CLOCK_POLL_ROUND_MS 100
-/* After the first answer, a poll waits so long for the others. */
+/* After the first answer, a poll normally waits so long for the others. */
 #define CLOCK_POLL_WAIT_MS 200
 
 struct clock_vote {
@@ -23,7 +23,7 @@ struct clock_vote {
 	int64_t origin_ms;
 	/* The lead of the member's clock lies between these two. */
 	int64_t least_ms, most_ms;
-	/* The member has watched all that time pass, or other members have confirmed it. */
+	/* The member has watched all that time pass, or other clocks have confirmed it. */
 	bool is_steady;
 };
 
@@ -49,8 +49,11 @@ bool clock_poll_ask(struct clock_poll *poll, int64_t now_ms, uint32_t *sequence)
 /* Counts an ACK if it answers this poll, and works out its 'most_ms'. */
 void clock_poll_hear(struct clock_poll *poll, int64_t now_ms, uint32_t sequence,
 		     struct clock_vote vote);
-/* Whether there are answers, and no more are worth a wait. 'other_count' members may run. */
-bool clock_poll_is_answered(const struct clock_poll *poll, int64_t now_ms, uint32_t other_count);
+/* Whether all have answered of the 'other_count' members that may run, or the first answer came
+ * 'wait_ms' ago.
+ */
+bool clock_poll_is_answered(const struct clock_poll *poll, int64_t now_ms, uint32_t other_count,
+			    int64_t wait_ms);
 
 /* These return the members that are surely ahead of 'lead_ms', or surely behind it. */
 struct clock_side clock_poll_ahead(const struct clock_poll *poll, int64_t lead_ms);

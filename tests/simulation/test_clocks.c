@@ -231,6 +231,29 @@ SCENE(a_jump_ends_no_item_without_fencing, WITH_SESSIONS, .copies = 1, .node_cou
 	jump_before_late_answers(sim);
 }
 
+/* Node 0 restarts with a wrong wall clock, and hears first from the node whose clock has jumped. */
+SCENE(a_starting_node_confirms_no_jump, WITH_SESSIONS, .copies = 2, .node_count = 3)
+{
+	int64_t before_ms;
+
+	let_clients_rest(sim);
+	sim_run_for(sim, 11 * SECOND_US, NULL);
+	sim->history.clock_error_ms = CLUSTER_TICK_MS;
+	before_ms = item_clock_wall_ahead_ms(cluster_clock(cluster_at(sim, 2)));
+	sim_crash_node(sim, 0);
+	set_wall(sim, 0, HOUR_MS);
+	sim->servers[2].paused_us = sim->now_us + SECOND_US * 4 / 5;
+	sim_cut(sim, 1, 2);
+	sim_cut(sim, 2, 1);
+	sim->servers[1].node->options.clock.jumped_ms += 6000;
+	sim_restart_node(sim, 0);
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	sim_mend(sim);
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	CU_ASSERT(llabs(item_clock_wall_ahead_ms(cluster_clock(cluster_at(sim, 2))) - before_ms) <=
+		  CLUSTER_TICK_MS);
+}
+
 SCENE(small_steps_do_not_add_up, WITH_SESSIONS, .copies = 2, .node_count = 3)
 {
 	step_each_clock(sim, 40, 200, 600);
@@ -378,6 +401,7 @@ int main(void)
 		UNIT_TEST(one_of_two_clocks_jumps),
 		UNIT_TEST(a_jump_ends_no_item_before_its_correction),
 		UNIT_TEST(a_jump_ends_no_item_without_fencing),
+		UNIT_TEST(a_starting_node_confirms_no_jump),
 		UNIT_TEST(small_steps_do_not_add_up),
 		UNIT_TEST(jumps_of_the_voters_expire_no_member_early),
 		UNIT_TEST(a_jump_of_a_replica_shortens_no_lease),
