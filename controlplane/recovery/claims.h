@@ -17,8 +17,8 @@ int recovery_claim(struct cluster *cluster, uint32_t partition, char *error);
  */
 int recovery_claim_lost(struct cluster *cluster, uint32_t partition, bool is_forgiven, char *error);
 
-/* Claims the partitions of removed members. Every member calls this at each tick, but only one of
- * them acts, which is normally the leader.
+/* Claims the partitions of removed members, and those that were passed to a member that has left
+ * for good. Every member calls this at each tick, but only one acts, which is normally the leader.
  */
 void recovery_tick_ownerless(struct cluster *cluster);
 

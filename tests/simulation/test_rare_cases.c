@@ -429,6 +429,37 @@ SCENE(a_removed_voter_continues_a_cluster_that_has_forgotten_all, WITH_DISKS, .c
 	start_all(sim);
 }
 
+/* Node 1 has heard an offer of node 3, and passes the partition just when that node has left. */
+SCENE(a_partition_that_was_passed_to_a_node_that_has_left_is_served, .copies = 1, .node_count = 4,
+      .partition_count = 1)
+{
+	char error[CLUSTER_ERROR_SIZE];
+	struct partition_loss loss;
+	struct cluster *cluster;
+
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	cluster = cluster_at(sim, 1);
+	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[3].node, sim->now_us, true, error), 0);
+	CU_ASSERT_FATAL(sim_run_for(sim, 30 * SECOND_US, has_a_node_left));
+	sim_cut_group_off(sim, 1u << 3); /* The simulator starts it again soon. */
+	sim_crash_node(sim, 0);
+	sim->is_given_up[0] = true;
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	cluster_propose(cluster, &(struct table_command){
+					 .verb = TABLE_PASS_VACANT,
+					 .instance = cluster_instance(cluster),
+					 .epoch = cluster_entry(cluster, 0)->epoch,
+					 .change = cluster_entry(cluster, 0)->change,
+					 .next = { .epoch = cluster_entry(cluster, 0)->epoch + 2,
+						   .owner.id = sim_node_id(3) } });
+	cluster_send_proposals(cluster);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[1].node, 0) ||
+		  sim_node_serves(sim->servers[2].node, 0));
+	recovery_find_loss(cluster, &loss);
+	CU_ASSERT(partition_set_has(&loss.partitions, 0));
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -447,6 +478,7 @@ int main(void)
 		UNIT_TEST(removed_voters_that_go_on_alone_report_a_fork),
 		UNIT_TEST(a_voter_that_a_new_era_never_knew_reports_a_fork),
 		UNIT_TEST(a_removed_voter_continues_a_cluster_that_has_forgotten_all),
+		UNIT_TEST(a_partition_that_was_passed_to_a_node_that_has_left_is_served),
 		{ 0 },
 	};
 
