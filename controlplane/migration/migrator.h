@@ -27,6 +27,9 @@ struct migrator;
  */
 int migrator_import(struct migrator *migrator, uint32_t partition, char *error);
 
+/* Works like migrator_import(), for an operator's order. The plan does not undo such a move. */
+int migrator_import_by_hand(struct migrator *migrator, uint32_t partition, char *error);
+
 /* Ends the job that works on 'partition', unless it is decided. -ENOENT: there is none here; -EALREADY: too late. */
 int migrator_cancel(struct migrator *migrator, uint32_t partition, char *error);
 

@@ -7,6 +7,7 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/migrator_state.h"
+#include "controlplane/placement/contract.h"
 #include "controlplane/util/refusal.h"
 
 /* ---- import ---- */
@@ -83,6 +84,15 @@ int migrator_import(struct migrator *migrator, uint32_t partition, char *error)
 	if (result == 0)
 		result = need_room(migrator, partition, error);
 	return result == 0 ? begin(migrator, partition, error) : result;
+}
+
+int migrator_import_by_hand(struct migrator *migrator, uint32_t partition, char *error)
+{
+	int result = migrator_import(migrator, partition, error);
+
+	if (result == 0)
+		placement_note_move_by_hand(migrator->options.cluster);
+	return result;
 }
 
 /* ---- cancel, claim ---- */

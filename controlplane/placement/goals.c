@@ -17,6 +17,7 @@
 struct cluster_entering {
 	struct table_plan plan;
 	struct raft_term term;
+	bool kept_even; /* The table's plan had 'keeps_even' when this one was made. */
 	/* The goals of these partitions differed from the table's when the plan was made. Only they
 	 * are entered, so an unchanged goal that is reached meanwhile is not opened again.
 	 */
@@ -129,6 +130,7 @@ uint32_t placement_enter_plan(struct cluster *cluster, const struct table_plan *
 		return 0;
 	entering->plan = *plan;
 	entering->plan.number = (uint32_t)world_random_u64(cluster_world(cluster)) | 1;
+	entering->kept_even = table->plan.keeps_even;
 	entering->term = cluster_raft(cluster)->saved.term;
 	for (uint32_t p = 0; p < table->partition_count; p++) {
 		/* A plan that is given up chooses no places, so the homes stay. */
@@ -157,6 +159,9 @@ static void propose_piece(struct cluster *cluster, const struct cluster_entering
 	}
 	piece->plan = entering->plan;
 	piece->plan.next = p < PARTITION_COUNT_MAX ? p : 0;
+	/* An operator may have chosen an owner since the plan was made. */
+	if (entering->kept_even || entered->number == entering->plan.number)
+		piece->plan.keeps_even &= entered->keeps_even;
 	if (entered->requests != entering->plan.requests) {
 		piece->plan.requests = entered->requests;
 		piece->plan.is_shifted = entered->is_shifted;
@@ -229,10 +234,27 @@ void placement_set_goal(struct cluster *cluster, uint32_t partition,
 {
 	struct table_command command = begin_command(cluster);
 
+	command.piece.plan.keeps_even &= partition_goal_is_open(goal);
 	command.piece.goals[command.piece.count] = *goal;
 	command.piece.partitions[command.piece.count++] = (uint16_t)partition;
 	cluster_propose(cluster, &command);
 	cluster_send_proposals(cluster);
+}
+
+static void follow_move_by_hand(struct cluster *cluster, bool repeats)
+{
+	struct table_command command = begin_command(cluster);
+
+	placement_of(cluster)->goals.has_move_by_hand = command.piece.plan.keeps_even;
+	command.piece.plan.keeps_even = false;
+	if (placement_of(cluster)->goals.has_move_by_hand && repeats)
+		cluster_propose(cluster, &command);
+}
+
+void placement_note_move_by_hand(struct cluster *cluster)
+{
+	placement_of(cluster)->goals.has_move_by_hand = true;
+	cluster_hurry_table(cluster);
 }
 
 void placement_follow_goals(struct cluster *cluster, bool repeats)
@@ -243,6 +265,8 @@ void placement_follow_goals(struct cluster *cluster, bool repeats)
 		follow_entering(cluster);
 	if (placement->goals.is_asking)
 		follow_request(cluster, repeats);
+	if (placement->goals.has_move_by_hand)
+		follow_move_by_hand(cluster, repeats);
 	if (placement->load_listener.see_goals)
 		placement->load_listener.see_goals(placement->load_listener.context);
 }

@@ -65,10 +65,16 @@ void placement_ask_for_plan(struct cluster *cluster, bool is_by_count);
 bool placement_is_asking_for_plan(const struct cluster *cluster);
 
 /* Proposes this goal for the partition, within the present plan. With an empty goal the partition
- * stays where it is. The proposal is not repeated if it gets lost, or if another changes the plan first.
+ * stays where it is, and the leader no longer keeps the shares even. The proposal is not repeated
+ * if it gets lost, or if another changes the plan first.
  */
 void placement_set_goal(struct cluster *cluster, uint32_t partition,
 			const struct partition_goal *goal);
+
+/* Tells the leader that an operator has chosen an owner. It then leaves uneven shares alone until
+ * the members change, or until somebody asks for a plan.
+ */
+void placement_note_move_by_hand(struct cluster *cluster);
 
 /* Proposes what the table still lacks of this node's plan or request, and then lets the listener of
  * load_reports.h see the goals.

@@ -159,7 +159,7 @@ static uint32_t carry_out(struct cluster *cluster, const struct placement_draft 
 		restore_notice_give(cluster);
 	if (open > 0 || !helps || draft->plan.copy_count == 0)
 		return open;
-	head.is_by_load = false;
+	head.is_by_load = head.keeps_even = false;
 	if (placement_may_plan(cluster) && !placement_is_plan_pending(cluster))
 		placement_enter_plan(cluster, &head, draft->plan.goals);
 	return draft->plan.copy_count;

@@ -256,6 +256,7 @@ static Godwit__TablePlan *plan_encode(const struct table_plan *plan, Godwit__Tab
 	message->is_asked = plan->is_asked;
 	message->is_by_load = plan->is_by_load;
 	message->is_shifted = plan->is_shifted;
+	message->keeps_even = plan->keeps_even;
 	message->before_percent = plan->before_percent;
 	message->after_percent = plan->after_percent;
 	message->goals = goals;
@@ -272,6 +273,7 @@ static struct table_plan plan_decode(const Godwit__TablePlan *message)
 				    .is_asked = message->is_asked,
 				    .is_by_load = message->is_by_load,
 				    .is_shifted = message->is_shifted,
+				    .keeps_even = message->keeps_even,
 				    .before_percent = (uint16_t)message->before_percent,
 				    .after_percent = (uint16_t)message->after_percent };
 }

@@ -145,6 +145,8 @@ enum wire_feature {
 	WIRE_FEATURE_TRIALS = 0x800000,
 	/* The node commits a hand-over before it parks requests. Clients are not told. */
 	WIRE_FEATURE_SWAPS = 0x20000000,
+	/* The node tells the table when an operator has chosen an owner. Clients are not told. */
+	WIRE_FEATURE_EVEN_SHARES = 0x40000000,
 };
 
 /* Reply operation:

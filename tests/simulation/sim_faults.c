@@ -72,7 +72,7 @@ bool sim_order(struct sim *sim, uint32_t index, uint32_t partition)
 
 	if (!node || sim->options.is_planned || cluster_phase(node->cluster) == CLUSTER_LEFT ||
 	    resize_find_leaving(gossip_membership(node->gossip)) ||
-	    migrator_import(node->migrator, partition, error) != 0)
+	    migrator_import_by_hand(node->migrator, partition, error) != 0)
 		return false;
 	sim->has_moved_by_hand = true;
 	sim_tell(sim, "node %u is to import partition %u", index, partition);

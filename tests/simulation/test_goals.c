@@ -307,8 +307,70 @@ SCENE(moves_that_are_under_way_go_on_when_a_node_joins, .node_count = 4, .partit
 		CU_ASSERT_EQUAL(owned_by(sim, i), 4);
 }
 
-/* The join's plan meets moves that are under way, so a second one would be due. */
-SCENE(no_second_plan_undoes_a_cancel, .node_count = 4, .partition_count = 16, .is_auto = true,
+/* Returns the first partition that node 0 owns. */
+static uint32_t find_first_of_node_0(const struct sim *sim)
+{
+	uint32_t partition = 0;
+
+	while (!sim_node_serves(sim->servers[0].node, partition))
+		partition++;
+	return partition;
+}
+
+/* Node 1 imports a partition, as if a plan that is outdated by now had begun that. */
+static void import_unplanned(struct sim *sim)
+{
+	char error[MIGRATOR_ERROR_SIZE];
+
+	CU_ASSERT_EQUAL(
+		migrator_import(sim->servers[1].node->migrator, find_first_of_node_0(sim), error),
+		0);
+	wait_s(sim, 1);
+	CU_ASSERT_EQUAL(owned_by(sim, 1), 5);
+	wait_s(sim, 10);
+}
+
+#define FOUR_EACH .copies = 2, .node_count = 4, .partition_count = 16, .is_auto = true
+
+SCENE(uneven_shares_are_corrected_without_a_change_of_members, FOUR_EACH)
+{
+	begin(sim);
+	import_unplanned(sim);
+	for (uint32_t i = 0; i < 4; i++)
+		CU_ASSERT_EQUAL(owned_by(sim, i), 4);
+	CU_ASSERT(stays_calm(sim));
+}
+
+SCENE(a_move_by_hand_stays_until_a_rebalance, FOUR_EACH)
+{
+	begin(sim);
+	CU_ASSERT(sim_order(sim, 1, find_first_of_node_0(sim)));
+	wait_s(sim, 20);
+	CU_ASSERT_EQUAL(owned_by(sim, 1), 5);
+	sim_node_rebalance(sim->servers[2].node, sim->now_us);
+	wait_s(sim, 5);
+	import_unplanned(sim);
+	CU_ASSERT_EQUAL(owned_by(sim, 1), 4);
+}
+
+/* A member of the previous release does not tell the table of a move by hand. */
+SCENE(shares_are_not_corrected_beside_the_previous_release, FOUR_EACH)
+{
+	struct node old;
+
+	begin(sim);
+	old = *cluster_self(cluster_at(sim, 1));
+	old.features &= ~(uint32_t)WIRE_FEATURE_EVEN_SHARES;
+	cluster_run(cluster_at(sim, 1),
+		    &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &old });
+	wait_s(sim, 2);
+	sim_node_rebalance(sim->servers[0].node, sim->now_us);
+	wait_s(sim, 2);
+	import_unplanned(sim);
+	CU_ASSERT_EQUAL(owned_by(sim, 1), 5);
+}
+
+SCENE(no_later_plan_undoes_a_cancel, .node_count = 4, .partition_count = 16, .is_auto = true,
       .layout = &fourth_away)
 {
 	uint32_t partition = 0;
@@ -455,7 +517,10 @@ int main(void)
 		UNIT_TEST(without_auto_rebalance_one_request_at_any_node_is_enough),
 		UNIT_TEST(a_move_that_the_operator_cancels_is_not_begun_again),
 		UNIT_TEST(moves_that_are_under_way_go_on_when_a_node_joins),
-		UNIT_TEST(no_second_plan_undoes_a_cancel),
+		UNIT_TEST(uneven_shares_are_corrected_without_a_change_of_members),
+		UNIT_TEST(a_move_by_hand_stays_until_a_rebalance),
+		UNIT_TEST(shares_are_not_corrected_beside_the_previous_release),
+		UNIT_TEST(no_later_plan_undoes_a_cancel),
 		UNIT_TEST(a_plan_whose_leader_dies_between_two_pieces_is_made_again),
 		UNIT_TEST(a_node_that_fills_up_is_relieved_for_good),
 		UNIT_TEST(a_node_is_relieved_only_after_a_restore),

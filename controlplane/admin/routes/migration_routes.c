@@ -167,7 +167,7 @@ static void import(struct migration_routes *routes, uint32_t partition, struct a
 		return;
 	result = cluster_need_majority(routes->cluster, error);
 	if (result == 0)
-		result = migrator_import(routes->migrator, partition, error);
+		result = migrator_import_by_hand(routes->migrator, partition, error);
 	if (result != 0) {
 		reply_refusal(reply, result, error);
 		return;

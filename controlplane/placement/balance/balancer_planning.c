@@ -147,6 +147,7 @@ static uint32_t begin_plan(struct balancer *balancer, bool is_asked)
 	char name[NODE_NAME_SIZE];
 
 	head.is_by_load = head.is_shifted = true;
+	head.keeps_even = false;
 	head.is_asked = is_asked;
 	head.before_percent = percent_of(facts->before.level);
 	head.after_percent = percent_of(facts->after.level);

@@ -11,6 +11,7 @@
 #include "controlplane/placement/balance/balance_obstacle.h"
 #include "controlplane/placement/balance/plan_homes.h"
 #include "controlplane/placement/contract.h"
+#include "dataplane/wire/wire_format.h"
 #include "storage/base/prng.h"
 
 /* So long after the last move, the room that members announce is current. */
@@ -311,56 +312,21 @@ static void enter(const struct planner *planner, const struct table_plan *head,
 			 plan->owners.move_count, plan->copy_count, reason);
 }
 
-static bool are_shares_outdated(const struct planner *planner)
+/* Whether every member takes its share by itself, and tells the table of moves by hand. */
+static bool may_keep_even(const struct planner *planner)
 {
-	const struct table_plan *last = placement_plan(planner->cluster);
+	for (uint32_t i = 0; i < membership_index_end(members_of(planner)); i++) {
+		const struct member *member = membership_living_at(members_of(planner), i);
 
-	return last->requests != last->answered || last->next != 0 || have_members_changed(planner);
-}
-
-/* Returns a digest of the owners after 'goals', which may be NULL. It leaves out failovers. */
-static uint64_t digest_owners(const struct planner *planner, const struct partition_goal *goals)
-{
-	uint64_t digest = 0;
-
-	for (uint32_t p = 0; p < owners_of(planner)->partition_count; p++) {
-		if (!partition_set_has(&planner->failing_over, p))
-			digest = prng_digest(digest,
-					     goals && goals[p].moves_owner
-						     ? goals[p].nodes[0]
-						     : cluster_table_owner(owners_of(planner), p));
+		if (member &&
+		    (member->node.health.settings.rebalancing != NODE_REBALANCING_AUTOMATIC ||
+		     !(member->node.features & WIRE_FEATURE_EVEN_SHARES)))
+			return false;
 	}
-	return digest;
+	return true;
 }
 
-/* Notes whether a partition is under way, or is about to fail over from a process that has ended. */
-static void note_unsettled(struct planner *planner, const struct placement_draft *draft)
-{
-	partition_set_clear(&planner->failing_over);
-	for (uint32_t p = 0; p < draft->facts.partition_count; p++) {
-		if (!instance_may_serve(planner->cluster,
-					&cluster_entry(planner->cluster, p)->owner))
-			partition_set_add(&planner->failing_over, p);
-		planner->has_met_unsettled |= draft->facts.partitions[p].is_pinned ||
-					      partition_set_has(&planner->failing_over, p);
-	}
-	planner->planned_owners = digest_owners(planner, draft->plan.goals);
-}
-
-/* A second plan must not undo an operator's move or cancel. So there is none if a partition has
- * another owner than the first plan gave it.
- */
-static bool is_second_plan_due(struct planner *planner)
-{
-	if (!planner->has_met_unsettled || count_moves_left(planner) > 0)
-		return false;
-	planner->has_met_unsettled = digest_owners(planner, NULL) == planner->planned_owners;
-	return planner->has_met_unsettled;
-}
-
-/* The members have changed, or somebody has asked. The plan cannot choose the owners of unsettled
- * partitions, which may leave the shares uneven. So another one follows when the table is calm.
- */
+/* The members have changed, or somebody has asked. */
 static void plan_shares(struct planner *planner, const struct traffic *traffic,
 			struct placement_draft *draft)
 {
@@ -372,12 +338,12 @@ static void plan_shares(struct planner *planner, const struct traffic *traffic,
 				   .answered = last->requests,
 				   .is_asked = is_asked };
 	struct plan_facts *facts = &draft->facts;
-	const bool is_second = !are_shares_outdated(planner);
 	const char *reason = is_asked ? "a request" : "the members have changed";
 
 	facts->fixes_owners = !is_asked && !rebalances_by_itself(planner);
 	facts->keeps_shares = head.is_shifted =
 		last->is_shifted && placement_balances_load(planner->cluster);
+	head.keeps_even = !head.is_shifted && may_keep_even(planner);
 	facts->relieves = facts->relieves_owners = last->requests != last->answered;
 	add_goals(planner, traffic, facts->keeps_shares, facts);
 	plan_homes_aim(planner->cluster, !facts->fixes_owners, facts);
@@ -388,11 +354,7 @@ static void plan_shares(struct planner *planner, const struct traffic *traffic,
 	if (avoid_broken_links(planner, draft))
 		reason = "a link is broken";
 	plan_homes_bridge(planner->cluster, draft);
-	planner->has_met_unsettled = false;
-	if (!is_second && rebalances_by_itself(planner))
-		note_unsettled(planner, draft);
-	if (!is_second || count_changes(planner, &draft->plan) > 0)
-		enter(planner, &head, &draft->plan, reason);
+	enter(planner, &head, &draft->plan, reason);
 }
 
 /* In a burst of writes, the first member that says it is full is no fuller than the others, which have not spoken yet. */
@@ -436,16 +398,33 @@ static void pin_complete_partitions(struct plan_facts *facts)
 			facts->partitions[p].now.members[facts->copies - 1] != PLAN_NOBODY;
 }
 
+/* A plan cannot choose the owners of partitions that are moving, failing over or away from home.
+ * So the shares may be uneven afterwards. They are corrected when nothing of that kind is left.
+ */
+static bool may_even_owners(const struct planner *planner, const struct traffic *traffic,
+			    const struct plan_facts *facts)
+{
+	for (uint32_t i = 0; i < facts->member_count; i++) {
+		const struct member *member =
+			membership_find(members_of(planner), facts->members[i].id);
+
+		if (member_is_troubled(member) || cluster_gives_way(planner->cluster, member))
+			return false;
+	}
+	return placement_plan(planner->cluster)->keeps_even && !traffic->has_other_move &&
+	       count_moves_left(planner) == 0;
+}
+
 /* The table is calm, or the number of copies has changed. */
 static void tend(const struct planner *planner, const struct traffic *traffic, bool is_calm,
 		 struct placement_draft *draft)
 {
 	struct table_plan head = *placement_plan(planner->cluster);
 	struct plan_facts *facts = &draft->facts;
-	const char *reason = "memory or zones are used unevenly";
+	const char *reason = "partitions, memory or zones are used unevenly";
 
 	head.is_asked &= count_moves_left(planner) > 0;
-	facts->fixes_owners = true;
+	facts->fixes_owners = !is_calm || !may_even_owners(planner, traffic, facts);
 	facts->keeps_shares = head.is_shifted;
 	facts->relieves = is_calm;
 	facts->relieves_owners =
@@ -463,7 +442,7 @@ static void tend(const struct planner *planner, const struct traffic *traffic, b
 		enter(planner, &head, &draft->plan, reason);
 }
 
-/* Whether the table or a member's record has changed since the last look. */
+/* Whether the table or a member's record or state has changed since the last look. */
 static bool has_news(struct planner *planner)
 {
 	uint64_t seen = prng_digest(planner->table_index, planner->members),
@@ -473,7 +452,8 @@ static bool has_news(struct planner *planner)
 		const struct member *member = membership_living_at(members_of(planner), i);
 
 		if (member)
-			seen = prng_digest(seen, member->node.record_version);
+			seen = prng_digest(seen, 2 * member->node.record_version +
+							 member_is_troubled(member));
 	}
 	planner->tended = seen;
 	return seen != before;
@@ -487,8 +467,7 @@ static void plan_by_count(struct planner *planner, uint64_t now_ms)
 	bool is_settled = now_ms >= planner->members_since_ms + PLANNER_SETTLE_MS;
 	bool is_calm = now_ms >= planner->calm_since_ms + CALM_MS;
 	bool shares_are_due = last->requests != last->answered || last->next != 0 ||
-			      (have_members_changed(planner) && is_settled) ||
-			      (is_settled && is_calm && is_second_plan_due(planner));
+			      (have_members_changed(planner) && is_settled);
 	bool tending_is_due = is_settled && now_ms >= planner->tend_at_ms &&
 			      (is_calm || copies != planner->copies) && has_news(planner);
 	struct placement_draft *draft;
@@ -552,10 +531,8 @@ void planner_run(struct planner *planner, uint64_t now_ms)
 	placement_watch_absence(planner->cluster);
 	watch_wait(planner);
 	watch(planner, now_ms);
-	if (cluster_raft(planner->cluster)->role != RAFT_LEADER) {
+	if (cluster_raft(planner->cluster)->role != RAFT_LEADER)
 		planner->tend_at_ms = now_ms + LEARN_MS;
-		planner->has_met_unsettled = false;
-	}
 	if (!placement_may_plan(planner->cluster))
 		return;
 	if (placement_plan(planner->cluster)->is_by_load)

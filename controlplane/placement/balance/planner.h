@@ -10,7 +10,8 @@
  *
  * - The members have changed, or somebody asks. Every member then gets its share of the owners, unless cluster.auto_rebalance is off and
  *   nobody has asked. So a partition that the operator moves by hand stays there until then.
- * - The table has been calm for a while. The owners then stay, except on a member that leaves or is too full, and the backups are levelled.
+ * - The table has been calm for a while. The backups are then levelled. So are the owners, if the table's plan has 'keeps_even'. Otherwise
+ *   the owners stay, except on a member that leaves or is too full.
  *
  * The table has all that a plan depends on, so a new leader goes on where the last one has stopped.
  */
@@ -41,11 +42,6 @@ struct planner {
 	uint64_t tended;          /* a digest of what the last look has seen */
 	uint32_t copies;          /* of the last plan that it has made */
 	uint64_t going_on_ms;     /* when a move by load was last under way */
-	/* Partitions were moving or failing over at this leader's last plan for the shares. */
-	bool has_met_unsettled;
-	struct partition_set failing_over;
-	/* This is a digest of the owners that that plan gave the other partitions. */
-	uint64_t planned_owners;
 };
 
 /* Call it a few times a second, while the cluster uses its table. */

@@ -55,7 +55,8 @@ static struct table_piece largest_piece(void)
 					       .after_percent = UINT16_MAX,
 					       .is_asked = true,
 					       .is_by_load = true,
-					       .is_shifted = true } };
+					       .is_shifted = true,
+					       .keeps_even = true } };
 
 	for (; piece.count < TABLE_PIECE_MAX; piece.count++) {
 		piece.partitions[piece.count] =
@@ -132,8 +133,8 @@ static bool plans_equal(const struct table_plan *a, const struct table_plan *b)
 	return a->members == b->members && a->number == b->number && a->next == b->next &&
 	       a->requests == b->requests && a->answered == b->answered &&
 	       a->is_asked == b->is_asked && a->is_by_load == b->is_by_load &&
-	       a->is_shifted == b->is_shifted && a->before_percent == b->before_percent &&
-	       a->after_percent == b->after_percent;
+	       a->is_shifted == b->is_shifted && a->keeps_even == b->keeps_even &&
+	       a->before_percent == b->before_percent && a->after_percent == b->after_percent;
 }
 
 static bool pieces_equal(const struct table_piece *a, const struct table_piece *b)
