@@ -30,7 +30,7 @@ struct xdp_filter {
 	int link_fd;
 	/* The XDP program runs in the kernel's stack, not in the driver. */
 	bool is_generic;
-	/* The driver may spread a frame over several buffers, because the interface has jumbo frames. */
+	/* The interface has jumbo frames, so the driver may spread one over several buffers. */
 	bool has_split_frames;
 };
 
