@@ -241,19 +241,30 @@ void placement_set_goal(struct cluster *cluster, uint32_t partition,
 	cluster_send_proposals(cluster);
 }
 
+/* Proposes to clear 'keeps_even' until a table that the leader has confirmed lacks it. An older
+ * table may lack it only because it has missed the last plan.
+ */
 static void follow_move_by_hand(struct cluster *cluster, bool repeats)
 {
+	struct placement_goals *goals = &placement_of(cluster)->goals;
 	struct table_command command = begin_command(cluster);
 
-	placement_of(cluster)->goals.has_move_by_hand = command.piece.plan.keeps_even;
 	command.piece.plan.keeps_even = false;
-	if (placement_of(cluster)->goals.has_move_by_hand && repeats)
+	if (!placement_plan(cluster)->keeps_even)
+		goals->has_move_by_hand =
+			table_node_confirmed_ms(cluster_table_node(cluster)) <= goals->ordered_ms;
+	else if (repeats)
 		cluster_propose(cluster, &command);
 }
 
 void placement_note_move_by_hand(struct cluster *cluster)
 {
-	placement_of(cluster)->goals.has_move_by_hand = true;
+	struct placement_goals *goals = &placement_of(cluster)->goals;
+
+	if (!cluster_uses_table(cluster))
+		return;
+	goals->has_move_by_hand = true;
+	goals->ordered_ms = table_node_ask(cluster_table_node(cluster));
 	cluster_hurry_table(cluster);
 }
 

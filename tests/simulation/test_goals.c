@@ -425,6 +425,8 @@ SCENE(a_node_that_fills_up_is_relieved_for_good, .node_count = 3, .partition_cou
 	wait_s(sim, 10);
 	CU_ASSERT(owned_by(sim, full) < owned && owned_by(sim, full) >= owned - 3);
 	CU_ASSERT(stays_calm(sim));
+	/* So the partitions do not come back when their items expire. */
+	CU_ASSERT_FALSE(placement_plan(cluster_at(sim, full))->keeps_even);
 }
 
 static void expect_relief_only_after_restore(struct sim *sim)

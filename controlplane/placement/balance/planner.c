@@ -312,7 +312,9 @@ static void enter(const struct planner *planner, const struct table_plan *head,
 			 plan->owners.move_count, plan->copy_count, reason);
 }
 
-/* Whether every member takes its share by itself, and tells the table of moves by hand. */
+/* Whether every member takes its share by itself, and tells the table of moves by hand. None may be
+ * too full either, or partitions would go back and forth as the amount of data swings.
+ */
 static bool may_keep_even(const struct planner *planner)
 {
 	for (uint32_t i = 0; i < membership_index_end(members_of(planner)); i++) {
@@ -323,7 +325,7 @@ static bool may_keep_even(const struct planner *planner)
 		     !(member->node.features & WIRE_FEATURE_EVEN_SHARES)))
 			return false;
 	}
-	return true;
+	return planner->relieve_at_ms == 0;
 }
 
 /* The members have changed, or somebody has asked. */
@@ -399,7 +401,8 @@ static void pin_complete_partitions(struct plan_facts *facts)
 }
 
 /* A plan cannot choose the owners of partitions that are moving, failing over or away from home.
- * So the shares may be uneven afterwards. They are corrected when nothing of that kind is left.
+ * So the shares may be uneven afterwards. They are corrected when no partition is moving, and no
+ * member of the plan is in trouble.
  */
 static bool may_even_owners(const struct planner *planner, const struct traffic *traffic,
 			    const struct plan_facts *facts)
@@ -424,6 +427,7 @@ static void tend(const struct planner *planner, const struct traffic *traffic, b
 	const char *reason = "partitions, memory or zones are used unevenly";
 
 	head.is_asked &= count_moves_left(planner) > 0;
+	head.keeps_even &= may_keep_even(planner);
 	facts->fixes_owners = !is_calm || !may_even_owners(planner, traffic, facts);
 	facts->keeps_shares = head.is_shifted;
 	facts->relieves = is_calm;

@@ -8,10 +8,11 @@
 
 /* There are two occasions:
  *
- * - The members have changed, or somebody asks. Every member then gets its share of the owners, unless cluster.auto_rebalance is off and
- *   nobody has asked. So a partition that the operator moves by hand stays there until then.
- * - The table has been calm for a while. The backups are then levelled. So are the owners, if the table's plan has 'keeps_even'. Otherwise
- *   the owners stay, except on a member that leaves or is too full.
+ * - The members have changed, or somebody asks. Every member then gets its share of the owners,
+ *   unless cluster.auto_rebalance is off and nobody has asked.
+ * - The table has been calm for a while. The backups are then levelled. So are the owners, if the
+ *   table's plan has 'keeps_even'. Otherwise they stay, except on a member that leaves or is too
+ *   full. A move by hand clears that flag, so its partition stays until the first occasion.
  *
  * The table has all that a plan depends on, so a new leader goes on where the last one has stopped.
  */
