@@ -434,14 +434,16 @@ bool item_memory_is_returning(const struct item_memory *memory)
 
 bool item_memory_is_in_debt(const struct item_memory *memory)
 {
-	return item_memory_debt_bytes(memory) > 0 ||
-	       __atomic_load_n(&memory->slabs_overdrawn, __ATOMIC_RELAXED) >
-		       item_memory_slabs_free(memory);
+	return item_memory_debt_bytes(memory) > 0;
 }
 
 size_t item_memory_debt_bytes(const struct item_memory *memory)
 {
-	return bytes_of(__atomic_load_n(&memory->slabs_unpaid, __ATOMIC_RELAXED));
+	const uint32_t overdrawn = __atomic_load_n(&memory->slabs_overdrawn, __ATOMIC_RELAXED);
+	const uint32_t free_count = item_memory_slabs_free(memory);
+
+	return bytes_of(__atomic_load_n(&memory->slabs_unpaid, __ATOMIC_RELAXED) + overdrawn -
+			MIN(overdrawn, free_count));
 }
 
 /* Brings the process back within its limits: the kernel gets the pages of the overdraft, and slabs are set aside for what was borrowed without. */

@@ -108,12 +108,12 @@ void item_memory_repay(struct item_memory *memory, size_t bytes);
  */
 void item_memory_note_returning(struct item_memory *memory, int64_t bytes);
 bool item_memory_is_returning(const struct item_memory *memory);
-/* Whether the items take more than their memory: slabs that should be aside are not, or their items have only moved to the overdraft.
- * Any thread.
+/* How much more than their memory the items take: the slabs that should be aside and are not, and
+ * those of the overdraft for which no slab is free. A cache never overdraws. Any thread.
  */
-bool item_memory_is_in_debt(const struct item_memory *memory);
-/* The size of the slabs that should be aside. Any thread. */
 size_t item_memory_debt_bytes(const struct item_memory *memory);
+/* Whether that is more than 0. Any thread. */
+bool item_memory_is_in_debt(const struct item_memory *memory);
 /* What can be borrowed before slabs are set aside; SIZE_MAX = any amount. Any thread. */
 size_t item_memory_spare_bytes(const struct item_memory *memory);
 

@@ -367,9 +367,11 @@ static void items_that_move_to_the_overdraft_pay_no_debt(void)
 	overdrawn = item_memory_overdraw(memory);
 	item_memory_give(memory, slabs[31]);
 	item_memory_housekeeping(memory);
-	CU_ASSERT_EQUAL(item_memory_debt_bytes(memory), 0);
+	CU_ASSERT_EQUAL(item_memory_slab_count(memory), 31);
+	CU_ASSERT_EQUAL(item_memory_debt_bytes(memory), ITEM_SLAB_SIZE);
 	CU_ASSERT(item_memory_is_in_debt(memory));
 	item_memory_give(memory, slabs[0]);
+	CU_ASSERT_EQUAL(item_memory_debt_bytes(memory), 0);
 	CU_ASSERT_FALSE(item_memory_is_in_debt(memory));
 	item_memory_give(memory, overdrawn);
 	for (uint32_t i = 1; i < 31; i++)
