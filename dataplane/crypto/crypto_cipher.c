@@ -22,15 +22,21 @@
 /* libsodium gets messages of up to this size. OpenSSL takes long to begin one, but is then faster. */
 #define SHORT_SIZE_MAX 1200u
 
-/* Bytes at the start of a key that a short message needs: the round keys, and the first powers of
- * the hash key.
+/* So many bytes at the start of a key are always prefetched: the round keys, and some powers of the
+ * hash key.
  */
-#define KEY_HOT_SIZE 384u
+#define KEY_HOT_SIZE_MIN 384u
+/* An expanded key of up to this size is prefetched whole. A short message needs only a small part
+ * of the larger ones of AVX-512, and fetching unused lines takes time.
+ */
+#define KEY_HOT_SIZE_MAX 768u
 
 struct seal_cipher {
 	/* This is OpenSSL's cipher context, or NULL if intel-ipsec-mb is used instead. */
 	EVP_CIPHER_CTX *openssl;
 	bool uses_sodium;
+	/* Keys are prefetched up to this size, or up to KEY_HOT_SIZE_MIN if that is more. */
+	uint32_t key_hot_size;
 #ifdef GODWIT_HAS_IPSEC_MB
 	aes_gcm_pre_t expand;
 	aes_gcm_enc_dec_t encrypt;
@@ -58,6 +64,24 @@ struct seal_key {
 
 /* ---- ciphers ---- */
 
+#ifdef GODWIT_HAS_IPSEC_MB
+/* Returns how many bytes of a key 'expand' fills. That depends on the library's version and on the
+ * code that it has chosen for this CPU, so a sample key is expanded to find out.
+ */
+static uint32_t expanded_size(aes_gcm_pre_t expand)
+{
+	static const uint8_t sample[WIRE_SEAL_KEY_SIZE];
+	struct seal_key key;
+	uint32_t size = sizeof(key.expanded);
+
+	memset(&key, 0, sizeof(key));
+	expand(sample, &key.expanded);
+	while (size > 0 && ((const uint8_t *)&key.expanded)[size - 1] == 0)
+		size--;
+	return size;
+}
+#endif
+
 /* Takes intel-ipsec-mb's functions for this CPU, and returns false if it has none. The library's
  * manager is large and only needed for the choice, so it is freed at once.
  */
@@ -80,7 +104,12 @@ static bool choose_ipsec_mb(struct seal_cipher *cipher)
 	}
 	if (manager)
 		free_mb_mgr(manager);
-	return is_usable && cipher->expand && cipher->encrypt && cipher->decrypt;
+	if (!is_usable || !cipher->expand || !cipher->encrypt || !cipher->decrypt)
+		return false;
+	cipher->key_hot_size = expanded_size(cipher->expand);
+	if (cipher->key_hot_size > KEY_HOT_SIZE_MAX)
+		cipher->key_hot_size = KEY_HOT_SIZE_MIN;
+	return true;
 #else
 	(void)cipher;
 	return false;
@@ -211,9 +240,12 @@ struct seal_key *seal_key_derive(const struct seal_cipher *cipher,
 	return key;
 }
 
-void seal_key_prefetch(const struct seal_key *key)
+/* The first loop has a constant length, so the compiler unrolls it. */
+void seal_key_prefetch(const struct seal_cipher *cipher, const struct seal_key *key)
 {
-	for (size_t at = 0; at < sizeof(*key) && at < KEY_HOT_SIZE; at += 64)
+	for (size_t at = 0; at < sizeof(*key) && at < KEY_HOT_SIZE_MIN; at += 64)
+		__builtin_prefetch((const uint8_t *)key + at);
+	for (size_t at = KEY_HOT_SIZE_MIN; at < cipher->key_hot_size; at += 64)
 		__builtin_prefetch((const uint8_t *)key + at);
 }
 

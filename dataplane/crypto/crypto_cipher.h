@@ -60,7 +60,7 @@ struct seal_key *seal_key_derive(const struct seal_cipher *cipher,
 				 size_t info_size);
 
 /* Prefetches the part of the key that the cipher reads for a short datagram. */
-void seal_key_prefetch(const struct seal_key *key);
+void seal_key_prefetch(const struct seal_cipher *cipher, const struct seal_key *key);
 
 /* seal_encrypt() and seal_decrypt() neither allocate nor call the kernel. Their buffers 'plain' and
  * 'sealed' must be the same, or not overlap.

@@ -378,12 +378,13 @@ static struct sealed_session *session_of(const struct core *core, const struct p
  * longer reply and for virtio's header before it. That takes assembly, because without -mprfchw the
  * compiler would fetch for reading.
  */
-static void prefetch(const struct sealed_session *session, const struct packet_view *view)
+static void prefetch(const struct core *core, const struct sealed_session *session,
+		     const struct packet_view *view)
 {
 	const uint32_t size =
 		RTE_MIN(PACKET_HEADERS_SIZE + 2u * view->payload_size, FRAME_AHEAD_SIZE);
 
-	seal_key_prefetch(key_of(session));
+	seal_key_prefetch(core->client_sealer->cipher, key_of(session));
 	for (int at = -RTE_CACHE_LINE_SIZE; at < (int)size; at += RTE_CACHE_LINE_SIZE) {
 #ifdef RTE_ARCH_X86
 		__asm__ volatile("prefetchw (%0)" : : "r"(view->frame + at));
@@ -414,7 +415,7 @@ void client_seal_decrypt(const struct core *core, struct packet_view *views,
 		rte_prefetch0(sessions[found]);
 		sealed[found] = &views[i];
 		if (found < KEYS_AHEAD && sessions[found])
-			prefetch(sessions[found], &views[i]);
+			prefetch(core, sessions[found], &views[i]);
 		found += sessions[found] != NULL;
 	}
 	for (uint32_t i = 0; i < found; i++) {
@@ -423,7 +424,7 @@ void client_seal_decrypt(const struct core *core, struct packet_view *views,
 			wire_get_u32(datagram + WIRE_AT_SESSION_ID) & ~WIRE_SESSION_SEALED;
 
 		if (i + KEYS_AHEAD < found)
-			prefetch(sessions[i + KEYS_AHEAD], sealed[i + KEYS_AHEAD]);
+			prefetch(core, sessions[i + KEYS_AHEAD], sealed[i + KEYS_AHEAD]);
 		rte_prefetch0(&core->sessions->sessions[session_slot(core->sessions, id)]);
 		if (likely(core_unix_ms(core) < sessions[i]->expiry_ms &&
 			   decrypt(core, key_of(sessions[i]), datagram, sealed[i]->payload_size)))
@@ -522,7 +523,7 @@ void client_seal_prefetch_key(const struct core *core, uint32_t session_id)
 	if (!session)
 		return;
 	rte_prefetch0(session);
-	seal_key_prefetch(key_of(session));
+	seal_key_prefetch(core->client_sealer->cipher, key_of(session));
 }
 
 /* Returns the frame, after moving it forward in its buffer if encryption needs more room behind it.
