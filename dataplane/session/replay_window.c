@@ -534,7 +534,10 @@ enum replay_verdict replay_begin(struct replay_table *table, uint32_t session_id
 	return begin_in_block(table, &table->windows[index], dedup_slot);
 }
 
-/* Each loop reads what the one before it has fetched. A collision only fetches a wrong line. */
+/* Each loop reads what the one before it has fetched. With thousands of sessions, a window is often
+ * not the first of its bucket, so the second loop searches for it. A collision of blocks only
+ * fetches a wrong line.
+ */
 void replay_prefetch(const struct replay_table *table, struct replay_hint *hints, uint32_t count)
 {
 	const struct replay_pool *pool = &table->pool;
@@ -551,6 +554,8 @@ void replay_prefetch(const struct replay_table *table, struct replay_hint *hints
 		const uint32_t group = hint->sequence / REPLAY_BLOCK_SLOT_COUNT;
 		uint32_t block;
 
+		while (hint->window != NONE && table->windows[hint->window].token != hint->token)
+			hint->window = table->windows[hint->window].next;
 		if (hint->window == NONE)
 			continue;
 		block = table->windows[hint->window].block;
