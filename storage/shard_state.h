@@ -129,7 +129,7 @@ void shard_unpublish(struct shard *shard, struct partition *partition, struct it
 /* The same, but the caller retires it. */
 void shard_unlink(struct shard *shard, struct partition *partition, struct item *item,
 		  struct key_digest digest, uint64_t version);
-/* Removes items that a walk has met. Returns how many were more than tombstones. */
+/* Removes up to SLOT_WALK_ITEMS items that a walk has met. Returns how many were more than tombstones. */
 uint32_t shard_remove_all(struct shard *shard, struct partition *partition, struct item **items,
 			  uint32_t count);
 /* Puts 'item' in the place of 'old', whose key is entry 'i' of the batch. */

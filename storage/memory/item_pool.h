@@ -47,6 +47,16 @@ void item_pool_destroy(struct item_pool *pool);
  */
 struct item *item_pool_alloc(struct item_pool *pool, uint32_t size);
 
+/* The pool prefetches blocks of up to this size in groups. Larger ones have many classes, each of
+ * which gives out only a few blocks between two frees, so they are prefetched one at a time.
+ */
+#define ITEM_POOL_SMALL_SIZE_MAX 192u
+
+/* Tells that a block of 'size' bytes is probably allocated now, and then one of 'next_size', which
+ * must not be small. The second one is prefetched. By itself the pool expects the same size twice.
+ */
+void item_pool_prefetch(struct item_pool *pool, uint32_t size, uint32_t next_size);
+
 /* While this is allowed, item_pool_alloc() goes beyond the node's limit: see item_memory_overdraw(). */
 void item_pool_allow_overdraft(struct item_pool *pool, bool is_allowed);
 

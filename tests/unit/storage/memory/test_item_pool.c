@@ -342,6 +342,38 @@ static void test_full_memory_answers_null_and_recovers(void)
 	fixture_fini(&fixture);
 }
 
+/* The hints are right, wrong or too large, and meet classes whose caches are empty. */
+static void test_a_prefetch_changes_no_allocation(void)
+{
+	struct fixture plain, hinted;
+	uint32_t differences = 0;
+
+	fixture_init(&plain, 16 * MIB);
+	fixture_init(&hinted, 16 * MIB);
+	for (uint32_t i = 0; i < 10000; i++) {
+		const uint32_t size = 100 + (uint32_t)below(&plain, 900);
+		const uint32_t range = i % 8 == 0 ? 2 * ITEM_SIZE_MAX : 800;
+
+		item_pool_prefetch(hinted.pool, i % 16 == 1 ? ITEM_SIZE_MAX + 1 : size,
+				   ITEM_POOL_SMALL_SIZE_MAX + 1 + (uint32_t)below(&plain, range));
+		CU_ASSERT_FATAL(hold_new(&plain, size) && hold_new(&hinted, size));
+		differences += (char *)plain.held[plain.held_count - 1].item -
+				       (char *)plain.held[0].item !=
+			       (char *)hinted.held[hinted.held_count - 1].item -
+				       (char *)hinted.held[0].item;
+		if (i % 3 == 2) {
+			const uint64_t index = 1 + below(&plain, plain.held_count - 1);
+
+			drop(&plain, index);
+			drop(&hinted, index);
+		}
+	}
+	CU_ASSERT_EQUAL(differences, 0);
+	CU_ASSERT(all_intact(&hinted));
+	fixture_fini(&plain);
+	fixture_fini(&hinted);
+}
+
 static void test_an_idle_class_gives_its_slab_to_another(void)
 {
 	struct fixture fixture;
@@ -896,6 +928,7 @@ int main(void)
 		UNIT_TEST(test_a_new_item_is_blank_also_when_reused),
 		UNIT_TEST(test_a_block_of_a_cache_line_is_one),
 		UNIT_TEST(test_full_memory_answers_null_and_recovers),
+		UNIT_TEST(test_a_prefetch_changes_no_allocation),
 		UNIT_TEST(test_an_idle_class_gives_its_slab_to_another),
 		UNIT_TEST(test_random_sizes_against_a_model),
 		UNIT_TEST(test_no_slab_calcification),
