@@ -12,12 +12,16 @@ from benchmark.layout import Layout, choose_layout, on_cpus
 from benchmark.move_round import Data, GodwitRounds
 from benchmark.pair import ALL_NAMES, BUS_PORT, BY_HAND, NAMES, PARTITIONS, Pair, from_init, init, pair
 from benchmark.process import Server, output_of, program_of
+from benchmark.run import MANY_CLIENTS
 from benchmark.steps import stepped_load
 
 WITH_WRITES, ONLY_GETS = "get=95,set=5", "get=1"
 MEMORY = "1G"
 BUS_NEAR, BUS_FAR = "10.78.0.1", "10.78.0.2"  # the ends of a delay line
 SESSIONS, SESSIONS_BATCHED = 4, 32  # a node remembers the replies of only about 30 batches with writes in each
+# A node joins only successive replies to one port, so four ports in turn prevent that as well as MANY_CLIENTS do. Each session may repeat
+# 512 unanswered requests, and a generator with real-time priority and 64 sessions could keep stalled nodes from their CPU for good.
+SOURCE_CLIENTS = "--sessions", "4", "--spread"
 # libgodwit's times. A request that could not be sent within its time-out has failed.
 LIKE_LIBGODWIT = ["--repeat-after", "20ms", "--timeout", "1s", "--late-limit", "1s"]
 
@@ -152,7 +156,7 @@ class Rig:
                                             for port, pin in zip(ports, pins)]
         cpus = [self.layout.generator] if self.has_control_cpu else self.layout.cpus
         server = str(ports[0]["data.address"]).split("/", maxsplit=1)[0]
-        asks = ["--server", server, "--mix", mix, "--take-turns", "--sessions", 2, "--outstanding", 64,
+        asks = ["--server", server, "--mix", mix, "--take-turns", *MANY_CLIENTS, "--outstanding", 64,
                 *(["--follow-map"] if self.follows_map else [])]
         with scratch() as folder, self.pair(folder, options, [on_cpus(self.layout.cpus)] * 2) as nodes:
             connect()
@@ -173,7 +177,7 @@ class Rig:
                    for number, cpu in enumerate(layout.workers)]
         inside = [on_cpus([worker, *control] if is_pinned else layout.cpus) for worker, control in zip(layout.workers, layout.controls)]
         with scratch() as folder, on_cpu(layout.script):
-            asks = ["--server", "127.0.0.11", "--mix", mix, "--follow-map", "--take-turns", "--sessions", 2, "--outstanding", 64,
+            asks = ["--server", "127.0.0.11", "--mix", mix, "--follow-map", "--take-turns", *SOURCE_CLIENTS, "--outstanding", 64,
                     *init(self.node_build, folder / "files", len(options))]
             with from_init(self.node_build, folder / "files", options, {**BY_HAND, **self.node_options}, inside) as nodes, \
                     self.rounds(nodes, folder, data, [layout.generator] if is_pinned else layout.cpus, *asks) as rounds:

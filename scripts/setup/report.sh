@@ -12,6 +12,7 @@ REPORT_FILE=godwit-report.txt
 REPORT_ADMIN=127.0.0.1:7779
 REPORT_START_S_MAX=300
 REPORT_LOAD_S_MAX=900
+REPORT_CLIENTS=64
 REPORT_NODE=""
 REPORT_BENCH=""
 REPORT_USES=""
@@ -139,11 +140,12 @@ status_field() {
 	sed -n -E "s/^ *\"$1\": \"?([^\",]*).*/\1/p" "$REPORT_WORK/status" | head -n 1
 }
 
-# run_generator OPTION...: the errors of --client may name users and hosts, so they go to the terminal only.
+# run_generator THREADS OPTION...: each worker of the node gets at least REPORT_CLIENTS clients, which send in turn from their own
+# ports. The errors of --client may name users and hosts, so they go to the terminal only.
 run_generator() {
-	local code=0
+	local code=0 sessions=$(((REPORT_CLIENTS + $1 - 1) / $1))
 	timeout --foreground $REPORT_LOAD_S_MAX "${REPORT_CLIENT[@]}" godwit-bench --server "$(status_field address):$(status_field udp_port)" \
-		--checksum --retries 20 --quiet "$@" >"$REPORT_WORK/load" &
+		--checksum --retries 20 --quiet --workers "$1" --sessions $((sessions < 4 ? 4 : sessions)) --spread "${@:2}" >"$REPORT_WORK/load" &
 	REPORT_BENCH=$!
 	wait $REPORT_BENCH || code=$?
 	REPORT_BENCH=""
@@ -155,7 +157,7 @@ run_load() {
 	REPORT_KEYS=$(($(status_field limit_bytes) / 128))
 	[ "$REPORT_KEYS" -le $((1 << 25)) ] || REPORT_KEYS=$((1 << 25))
 	[[ ${REPORT_LOAD[*]} != *-size* ]] || REPORT_KEYS=100k
-	run_generator --workers "$1" --load $REPORT_KEYS --mix get=95,set=5 --duration 5 "${REPORT_LOAD[@]}" --verify
+	run_generator "$1" --load $REPORT_KEYS --mix get=95,set=5 --duration 5 "${REPORT_LOAD[@]}" --verify
 }
 
 # Prints the node's and the driver's counters that are not 0.

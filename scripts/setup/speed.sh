@@ -49,10 +49,10 @@ find_cpus() {
 
 # generate THREADS OPTION...: asks for the keys that are stored. It succeeds also if the result is not valid.
 generate() {
-	local own=(--workers "$1" --warmup 0.5 --duration 2) given
+	local own=(--warmup 0.5 --duration 2) given
 	[[ ${REPORT_LOAD[*]} == *--workers* || $1 -gt ${#SPEED_CPUS[@]} ]] || own+=(--cpus "$(tr ' ' , <<<"${SPEED_CPUS[*]::$1}")")
 	read -r -a given < <(sed -E 's/--load/--keys/g; s/--verify//g; s/--(rate|json)[= ][^ ]*//g' <<<"${REPORT_LOAD[*]}")
-	run_generator "${own[@]}" --keys "$REPORT_KEYS" "${SPEED_LOGIN[@]}" "${given[@]}" "${@:2}"
+	run_generator "$1" "${own[@]}" --keys "$REPORT_KEYS" "${SPEED_LOGIN[@]}" "${given[@]}" "${@:2}"
 	cat "$REPORT_WORK/load" >>"$REPORT_WORK/runs"
 	grep -q '^  throughput *[1-9]' "$REPORT_WORK/load"
 }
@@ -162,7 +162,7 @@ start_sealed_node() {
 	start_node "$1" --set tls.certificate_file="$folder/node.pem" --set tls.key_file="$folder/node.key" \
 		--set users.file="$folder/users" --set admin.tls_listen="$SPEED_TLS" --set data.clear=refuse || return 1
 	SPEED_END="the generator could not store the keys; it needs port $SPEED_TLS_PORT of this host to log in"
-	run_generator --workers "$1" --load "$REPORT_KEYS" "${SPEED_LOGIN[@]}" "${REPORT_LOAD[@]}" --duration 0
+	run_generator "$1" --load "$REPORT_KEYS" "${SPEED_LOGIN[@]}" "${REPORT_LOAD[@]}" --duration 0
 }
 
 # measure_loads WORKERS PATTERN: measures those loads of --loads that match.

@@ -253,6 +253,7 @@ test_a_report_has_a_verified_load_and_no_addresses() {
 	expect_match "row" "$(sed -n 3p "$WORK/report")" '^2 +xdp_native +2 +(mixed|right) +[1-9][0-9]* +[0-9]+ +verified$'
 	expect_match "a login from another machine" "$(cat "$WORK/report")" '2 +sealed-get1 +[0-9]+ +[1-9]'
 	expect_match "counters" "$(cat "$WORK/report")" 'op_get [1-9].*driver node_xdp_received [1-9]'
+	[ "$(awk '$1 == "hellos_granted" { print $2; exit }' "$WORK/report")" -ge 64 ] || fail "the load had few clients"
 	! grep -F -e 10.77.0. -e "$(in_net a cat /sys/class/net/eth0/address)" -e "$(net_name hub)" "$WORK/report" || fail "the report tells too much"
 	expect_equal "exit code without a client" "$(report)" 2
 	expect_equal "exit code with a client that fails" "$(report --workers 1 --client false)" 1
