@@ -103,7 +103,8 @@ struct resp_reply resp_wait_begin(struct resp_session *session, const struct res
 }
 
 /* Returns the filter of the partitions to ask about. Earlier writes are left out if a WAIT has found
- * them at all configured replicas. That lasts until the routes change, as they do when a node fails.
+ * them at all configured replicas. That lasts until the routes change. They do so with each change of
+ * the cluster's table, which must agree before an owner goes on without a replica.
  */
 static uint32_t choose_filter(const struct resp_writes *writes, const struct route_table *route)
 {
