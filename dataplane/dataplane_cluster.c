@@ -42,8 +42,11 @@ int dataplane_set_users(struct dataplane *dp, const struct users *users, const u
 	return 0;
 }
 
+/* Without a port, as in the simulation, the workers are told their time. */
 static uint64_t read_cores_clock_ms(const struct dataplane *dp)
 {
+	if (!dp->shared->port)
+		return dp->shared->cores[0]->now_ms;
 	return (dp->shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;
 }
 

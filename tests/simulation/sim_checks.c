@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "controlplane/migration/copies/manager_state.h"
+#include "storage/large_value.h"
 
 #define VERIFY_US_MAX (UINT64_C(20) * 1000000)
 /* From then on any session may be replaced: SESSION_IDLE_MIN_MS and SESSION_TOUCH_MS of the slowest clock. */
@@ -207,6 +208,26 @@ static bool keeps_last_resort(const struct sim *sim, const struct sim_node *node
 }
 
 /* Each partition is served by the one that all maps name, and nobody else has anything of it (invariant 5). */
+/* Returns how many parts the large values of the partition should have. */
+static uint64_t count_named_parts(struct sim_node *node, uint32_t number)
+{
+	const struct partition *partition = unit_dataplane_partition(&node->dataplane, number);
+	struct partition_scan scan;
+	uint64_t count = 0;
+
+	for (partition_scan_open(partition, &scan); !partition_scan_is_done(&scan);) {
+		const struct item *item;
+
+		if (partition_scan_next(partition, &scan, 64, &item, 1) > 0 &&
+		    item_is_manifest(item)) {
+			const struct large_manifest manifest = large_manifest_of(item);
+
+			count += large_part_count(&manifest);
+		}
+	}
+	return count;
+}
+
 static bool is_partition_settled(struct sim *sim, uint32_t partition)
 {
 	const struct partition_map *map = any_map(sim);
@@ -225,7 +246,7 @@ static bool is_partition_settled(struct sim *sim, uint32_t partition)
 		    sim_node_is_fenced(node, partition) || stats.tombstones > 0 ||
 		    (!is_owner && !sim_is_backup(node, partition) &&
 		     stats.items + stats.parts > 0 && !keeps_last_resort(sim, node, partition)) ||
-		    stats.parts != stats.manifests) /* a large value of a client has one part */
+		    stats.parts != (stats.manifests > 0 ? count_named_parts(node, partition) : 0))
 			return false;
 	}
 	return sim_are_copies_settled(sim, partition);

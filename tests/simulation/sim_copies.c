@@ -18,6 +18,7 @@ void sim_configure_copies(const struct sim *sim, struct sim_node_options *option
 	const struct sim_layout *layout = sim->options.layout;
 
 	options->is_cache = sim->options.is_cache;
+	options->acknowledges_locally = sim->options.acknowledges_locally;
 	if (sim->faults & SIM_FAULT_ZONES)
 		options->zone = 1 + options->index % 3;
 	if (!sim_has_copies(sim))

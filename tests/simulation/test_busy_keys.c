@@ -4,8 +4,16 @@
  *
  * The key holds a number. Each write adds 1 to its upper half, the count, and a random amount to
  * its lower half. So a lost write shows when its count is later told with another lower half.
+ * A large value repeats the number, so that a mixture of two writes shows too.
+ *
+ * With asynchronous replication, a failover may undo the writes behind the last one that a WAIT has
+ * confirmed. All other checks hold then too, and a migration undoes nothing.
  */
+#include <sys/syscall.h>
+#include <unistd.h>
+
 #include "dataplane/front/front_host.h"
+#include "dataplane/replication/replication_state.h"
 #include "dataplane/resp/resp_session.h"
 #include "dataplane/resp/resp_state.h"
 #include "tests/simulation/quiet_scenes.h"
@@ -16,13 +24,37 @@
 /* Under load, all clients begin a command at the same multiples of this time, so that they meet. */
 #define TICK_US (100 * MS)
 
-/* Each of these commands needs an update, and tells the value that it has found. */
+/* A large value repeats the number with so many digits. */
+#define DIGITS 20u
+#define REPEATS_MAX 1024u
+#define TEXT_SIZE (DIGITS * REPEATS_MAX + 1024)
+
+/* The number is the key's value, or the field "n" of a hash. */
+static const struct form {
+	bool is_hash;
+	/* This is a power of two. */
+	uint32_t repeats;
+} forms[] = { { false, 1 }, { true, 1 }, { false, REPEATS_MAX }, { true, 256 } };
+
+/* Each of these commands tells the value that it has found. */
 enum command {
+	/* This is a transaction, or a script if the value is large. */
 	ADD,
+	ADD_BY_SCRIPT,
+	/* WATCH and a read are followed by a COMMIT when their replies have come. */
+	ADD_WATCHED,
+	/* This ADD is followed by a WAIT for all replicas. */
+	ADD_AND_WAIT,
 	/* This command writes only if the key is absent, as a lock or a limiter does. */
 	TRY,
+	/* This command changes only the TTL, and reads only the end of a large string. */
+	TOUCH,
 	READ,
+	READ_BY_SCRIPT,
+	/* For a string, this is the only command that needs no update. */
+	GET,
 	COMMAND_COUNT,
+	COMMIT = COMMAND_COUNT,
 };
 
 struct client {
@@ -30,13 +62,17 @@ struct client {
 	bool is_waiting;
 	enum command command;
 	uint64_t amount;
+	/* The command, or the read before a COMMIT, has found this value. */
+	uint64_t found;
 	/* When the command began, this was the highest count that anybody had been told. */
 	uint64_t floor;
-	uint32_t generation;
+	/* These are the fields of 'busy' when the command began. */
+	uint64_t confirmed;
+	uint32_t generation, loss_count;
 	uint64_t tick;
-	char input[160];
-	size_t done;
-	char heard[1024];
+	size_t input_size, done, heard_size;
+	char input[TEXT_SIZE];
+	char heard[TEXT_SIZE];
 };
 
 /* This is the TCP front of one life of a node. */
@@ -55,12 +91,38 @@ static struct {
 	bool has_load;
 	/* The key's partition has been lost so often with all its copies. Each loss starts a new key. */
 	uint32_t generation;
+	const struct form *form;
 	char key[24];
 	uint64_t floor;
+	/* This is the highest count that a WAIT has confirmed. */
+	uint64_t confirmed;
+	/* So many failovers with asynchronous replication may have undone later writes. */
+	uint32_t loss_count;
 	/* These are the values that were told, by their counts, or 0. */
 	uint64_t told[COUNT_MAX];
 	uint64_t answered, failed, reserved;
+	/* These count the replies that were checked, by form and command. */
+	uint64_t checked[RTE_DIM(forms)][COMMIT + 1];
+	/* While a front has its turn, this is the time of all clocks. Otherwise it is 0. */
+	uint64_t front_ns;
 } busy;
+
+/* This replaces the C library's function. A front shares its time by how long scripts take, so the
+ * seed must determine that. One reading in 16 comes late, which makes a command wait for its share.
+ * The thread's CPU time stands still, so that no script meets its limit.
+ */
+int clock_gettime(clockid_t id, struct timespec *time)
+{
+	if (busy.front_ns == 0)
+		return (int)syscall(SYS_clock_gettime, id, time);
+	*time = (struct timespec){ .tv_sec = 1 };
+	if (id == CLOCK_THREAD_CPUTIME_ID)
+		return 0;
+	busy.front_ns += prng_next(&busy.prng) % 16 == 0 ? FRONT_TURN_NS : 1000;
+	*time = (struct timespec){ (time_t)(busy.front_ns / 1000000000),
+				   (long)(busy.front_ns % 1000000000) };
+	return 0;
+}
 
 /* ---- what clients are told ---- */
 
@@ -75,7 +137,7 @@ static void choose_key(void)
 	uint32_t number = 0;
 
 	busy.generation = neighbour()->forgotten;
-	busy.floor = 0;
+	busy.floor = busy.confirmed = 0;
 	memset(busy.told, 0, sizeof(busy.told));
 	do
 		snprintf(busy.key, sizeof(busy.key), "busy-%u-%u", busy.generation, number++);
@@ -83,89 +145,252 @@ static void choose_key(void)
 	       neighbour()->partition);
 }
 
-static void note_told(const struct client *client, uint64_t value)
+/* A failover with asynchronous replication has happened, and the new owner has told nothing yet. */
+static void allow_loss(void)
 {
+	memset(&busy.told[busy.confirmed + 1], 0, (busy.floor - busy.confirmed) * sizeof(uint64_t));
+	busy.floor = busy.confirmed;
+	busy.loss_count++;
+}
+
+/* A command that was under way during an allowed loss may have met either owner. Its value joins
+ * those that were told only if it 'is_confirmed'.
+ */
+static void note_told(const struct client *client, uint64_t value, bool is_confirmed)
+{
+	const bool may_be_lost = client->loss_count != busy.loss_count;
+	const uint64_t floor = may_be_lost ? client->confirmed : client->floor;
 	const uint64_t count = value >> COUNT_SHIFT;
 
 	CU_ASSERT_FATAL(count < COUNT_MAX);
-	if (count < client->floor)
+	if (count < floor)
 		sim_history_violate(&busy.sim->history, 10,
 				    "%s goes back from %" PRIu64 " writes to %" PRIu64, busy.key,
-				    client->floor, count);
+				    floor, count);
+	if (may_be_lost && !is_confirmed)
+		return;
 	if (busy.told[count] != 0 && busy.told[count] != value)
 		sim_history_violate(&busy.sim->history, 10,
 				    "%s is told with two values after %" PRIu64 " writes", busy.key,
 				    count);
 	busy.told[count] = value;
 	busy.floor = RTE_MAX(busy.floor, count);
+	if (is_confirmed)
+		busy.confirmed = RTE_MAX(busy.confirmed, count);
 }
 
-/* The first string of the replies is the value that the command has found. */
-static void judge(struct client *client)
+/* Returns the number in the first string of the replies, or 0 if that is null or empty. */
+static uint64_t read_found(const struct client *client)
 {
-	const char *string = strchr(client->heard, '$');
-	uint64_t value;
+	const char *head = strchr(client->heard, '$'), *text;
+	char digits[DIGITS + 1] = { 0 };
+	long size;
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(head);
+	size = strtol(head + 1, NULL, 10);
+	text = strchr(head, '\n') + 1;
+	if (size > DIGITS && (size != DIGITS * busy.form->repeats ||
+			      memcmp(text, text + DIGITS, (size_t)size - DIGITS) != 0))
+		sim_history_violate(&busy.sim->history, 10, "%s has bytes of two writes", busy.key);
+	return size > 0 ? strtoull(memcpy(digits, text, DIGITS), NULL, 10) : 0;
+}
+
+static bool ends_with(const struct client *client, const char *text)
+{
+	return client->heard_size >= strlen(text) &&
+	       strcmp(client->heard + client->heard_size - strlen(text), text) == 0;
+}
+
+/* Returns whether the client was told a value of the present key. */
+static bool judge(struct client *client)
+{
+	const enum command command = client->command;
+	char all_replicas[24];
+	bool is_confirmed;
 
 	client->is_waiting = false;
+	sim_tell(busy.sim, "Redis command %d gets %.100s", command, client->heard);
 	if (client->heard[0] == '-' || strstr(client->heard, "\n-")) {
 		busy.failed++;
-		return;
+		return false;
 	}
-	CU_ASSERT_PTR_NOT_NULL_FATAL(string);
 	busy.answered++;
-	if (client->generation != neighbour()->forgotten)
-		return;
-	value = string[1] == '-' ? 0 : strtoull(strchr(string, '\n'), NULL, 10);
-	note_told(client, value);
-	if (client->command == ADD)
-		note_told(client, value + client->amount);
+	if (client->generation != neighbour()->forgotten ||
+	    (command == COMMIT && strstr(client->heard, "*-1")))
+		return false;
+	busy.checked[busy.form - forms][command]++;
+	sprintf(all_replicas, "\n:%u\r\n+PONG\r\n", busy.sim->options.copies - 1);
+	is_confirmed = command == ADD_AND_WAIT && ends_with(client, all_replicas);
+	if (command != COMMIT)
+		client->found = read_found(client);
+	note_told(client, client->found, is_confirmed);
+	if (command == COMMIT || (command <= ADD_AND_WAIT && command != ADD_WATCHED))
+		note_told(client, client->found + client->amount, is_confirmed);
+	return true;
 }
 
-static void begin(struct client *client, enum command command)
+/* ---- what clients send ---- */
+
+__attribute__((format(printf, 2, 3))) static void say(struct client *client, const char *format,
+						      ...)
 {
+	const size_t room = sizeof(client->input) - client->input_size;
+	va_list arguments;
+	size_t size;
+
+	va_start(arguments, format);
+	size = (size_t)vsnprintf(client->input + client->input_size, room, format, arguments);
+	va_end(arguments);
+	assert(size < room);
+	client->input_size += size;
+}
+
+/* Says a command for strings, or its twin for a field of a hash. */
+static void say_to_number(struct client *client, const char *verb)
+{
+	say(client, busy.form->is_hash ? "H%s %s n" : "%s %s", verb, busy.key);
+}
+
+static void say_get(struct client *client)
+{
+	say_to_number(client, "GET");
+	say(client, "\n");
+}
+
+/* Lua would round the sum's digits, so the script stores it and reads it back as text. */
+static void say_script(struct client *client, bool adds)
+{
+	say(client, "EVAL \"local function call(verb, ...) return redis.call(%s, ...) end ",
+	    busy.form->is_hash ? "'h' .. verb, KEYS[1], 'n'" : "verb, KEYS[1]");
+	say(client, "local old = call('get') ");
+	if (adds)
+		say(client, "call('set', tonumber(string.sub(old or '0', 1, %u)) + ARGV[1]) ",
+		    DIGITS);
+	if (adds && busy.form->repeats > 1)
+		say(client,
+		    "local new = string.sub('%0*d' .. call('get'), -%u) "
+		    "while #new < %u do new = new .. new end call('set', new) ",
+		    DIGITS, 0, DIGITS, DIGITS * busy.form->repeats);
+	say(client, "return old\" 1 %s %" PRIu64 "\n", busy.key, client->amount);
+}
+
+static void say_add(struct client *client)
+{
+	if (busy.form->repeats > 1) {
+		say_script(client, true);
+		return;
+	}
+	say(client, "MULTI\n");
+	say_get(client);
+	say_to_number(client, "INCRBY");
+	say(client, " %" PRIu64 "\nEXEC\n", client->amount);
+}
+
+static void say_commit(struct client *client)
+{
+	char digits[DIGITS + 1];
+	const size_t size =
+		(size_t)sprintf(digits, "%0*" PRIu64, busy.form->repeats > 1 ? DIGITS : 1,
+				client->found + client->amount);
+
+	say(client, "MULTI\n%s\r\n$%zu\r\n%s\r\n%s$%zu\r\n",
+	    busy.form->is_hash ? "*4\r\n$4\r\nHSET" : "*3\r\n$3\r\nSET", strlen(busy.key), busy.key,
+	    busy.form->is_hash ? "$1\r\nn\r\n" : "", size * busy.form->repeats);
+	for (uint32_t i = 0; i < busy.form->repeats; i++)
+		say(client, "%s", digits);
+	say(client, "\r\nEXEC\n");
+}
+
+static void say_command(struct client *client)
+{
+	const bool is_hash = busy.form->is_hash;
 	const char *key = busy.key;
 
+	switch (client->command) {
+	case ADD:
+		say_add(client);
+		break;
+	case ADD_BY_SCRIPT:
+	case READ_BY_SCRIPT:
+		say_script(client, client->command == ADD_BY_SCRIPT);
+		break;
+	case ADD_WATCHED:
+		say(client, "WATCH %s\n", key);
+		say_get(client);
+		break;
+	case COMMIT:
+		say_commit(client);
+		break;
+	case ADD_AND_WAIT:
+		say_add(client);
+		say(client, "WAIT %u 50\n", busy.sim->options.copies - 1);
+		break;
+	case TRY:
+		if (is_hash)
+			say(client, "MULTI\nHGET %s n\nHSETNX %s n 0\nEXEC\n", key, key);
+		else
+			say(client, "SET %s 0 NX GET\n", key);
+		break;
+	case TOUCH:
+		say(client, is_hash ? "MULTI\nHGET %s n\n" : "MULTI\nGETRANGE %s -20 -1\n", key);
+		say(client, "EXPIRE %s 2000000000\nEXEC\n", key);
+		break;
+	case READ:
+		say(client, "MULTI\n");
+		say_get(client);
+		say(client, "EXISTS %s\nEXEC\n", key);
+		break;
+	case GET:
+		say_get(client);
+		break;
+	}
+}
+
+/* The reply to PING marks the end of the command's replies. */
+static void begin(struct client *client, enum command command)
+{
 	if (busy.generation != neighbour()->forgotten)
 		choose_key();
 	client->is_waiting = true;
 	client->command = command;
 	client->amount = (UINT64_C(1) << COUNT_SHIFT) + prng_next(&busy.prng) % 10000;
 	client->floor = busy.floor;
+	client->confirmed = busy.confirmed;
 	client->generation = busy.generation;
-	client->done = 0;
-	client->heard[0] = '\0';
-	if (command == ADD)
-		sprintf(client->input, "MULTI\nGET %s\nINCRBY %s %" PRIu64 "\nEXEC\n", key, key,
-			client->amount);
-	else if (command == TRY)
-		sprintf(client->input, "SET %s 0 NX GET\n", key);
-	else
-		sprintf(client->input, "MULTI\nGET %s\nSTRLEN %s\nEXEC\n", key, key);
+	client->loss_count = busy.loss_count;
+	client->input_size = client->done = client->heard_size = 0;
+	if (command != COMMIT)
+		say(client, "UNWATCH\n");
+	say_command(client);
+	say(client, "PING\n");
 }
 
 /* ---- the fronts ---- */
 
-static void run_client(struct client *client)
+/* Returns whether the client has begun a command that needs another turn. */
+static bool run_client(struct client *client)
 {
 	static uint8_t bytes[1u << 17];
 	struct front_output output = { .bytes = bytes, .size = sizeof(bytes) };
 	const uint64_t tick = busy.sim->now_us / TICK_US;
-	size_t size;
 
 	if (!client->is_waiting && busy.has_load && client->tick != tick) {
-		const uint64_t drawn = prng_next(&busy.prng) % (2 * COMMAND_COUNT);
+		const uint64_t drawn = prng_next(&busy.prng) % (COMMAND_COUNT + 2);
 
 		client->tick = tick;
 		begin(client, drawn < COMMAND_COUNT ? (enum command)drawn : ADD);
 	}
 	if (!client->is_waiting)
-		return;
-	size = strlen(client->input);
-	front_session_run(&client->session.front, (const uint8_t *)client->input, size,
-			  &client->done, &output);
-	strncat(client->heard, (const char *)bytes, output.used);
-	if (client->done == size && !client->session.front.first && !client->session.batch)
-		judge(client);
+		return false;
+	front_session_run(&client->session.front, (const uint8_t *)client->input,
+			  client->input_size, &client->done, &output);
+	assert(client->heard_size + output.used < sizeof(client->heard));
+	*(char *)mempcpy(client->heard + client->heard_size, bytes, output.used) = '\0';
+	client->heard_size += output.used;
+	if (!ends_with(client, "+PONG\r\n") || !judge(client) || client->command != ADD_WATCHED)
+		return false;
+	begin(client, COMMIT);
+	return true;
 }
 
 static void wake(const struct front_of_node *front)
@@ -177,17 +402,26 @@ static void turn_front(void *context)
 {
 	struct front_of_node *front = context;
 	struct unit_node *node = &front->node->dataplane.node;
+	bool is_starved = false;
 
 	for (uint32_t i = 0; i < node->shared->worker_count && !front->is_frozen; i++) {
 		if (node->stalled >> i & 1)
 			continue;
-		for (uint32_t j = 0; j < CLIENTS_PER_WORKER; j++)
-			run_client(&front->clients[i][j]);
+		busy.front_ns = 1 + busy.sim->now_us * 1000;
+		for (uint32_t j = 0; j < CLIENTS_PER_WORKER; j++) {
+			if (run_client(&front->clients[i][j]))
+				wake(front);
+			is_starved |= front->clients[i][j].session.front.is_starved;
+		}
 		front_host_turn(&front->hosts[i]);
+		busy.front_ns = 0;
+		is_starved |= front->hosts[i].is_starved || front->hosts[i].pools.is_busy;
 		if (front->hosts[i].needs_turn)
 			wake(front);
 		unit_node_receive(node, i, NULL, NULL, 0);
 	}
+	if (is_starved)
+		sim_turn_in(busy.sim, front->node->options.index, FRONT_STARVED_MS * MS);
 	if (busy.has_load)
 		sim_turn_in(busy.sim, front->node->options.index,
 			    TICK_US - busy.sim->now_us % TICK_US);
@@ -235,7 +469,8 @@ static void start_front(struct sim_node *node)
 	front->node = node;
 	front->front.shared = node->dataplane.node.shared;
 	front->front.dialects[DIALECT_RESP] = &resp_dialect;
-	front->front.states[DIALECT_RESP] = resp_node_create(&(struct resp_settings){ 0 });
+	front->front.states[DIALECT_RESP] =
+		resp_node_create(&(struct resp_settings){ .lets_trusted_script = true });
 	for (uint32_t i = 0; i < node->options.worker_count; i++) {
 		struct front_host *host = &front->hosts[i];
 
@@ -262,9 +497,11 @@ static void start_fronts(struct sim *sim)
 	}
 }
 
-static void begin_run(struct sim *sim)
+/* 'form' may be any number. */
+static void begin_run(struct sim *sim, uint64_t form)
 {
 	busy.sim = sim;
+	busy.form = &forms[form % RTE_DIM(forms)];
 	busy.has_load = false;
 	prng_init(&busy.prng, sim->options.seed);
 	choose_key();
@@ -303,21 +540,35 @@ struct roles {
 	uint32_t third;
 };
 
+static uint64_t digest_at(uint32_t index)
+{
+	const uint32_t partition = neighbour()->partition;
+	struct partition_stats stats;
+
+	partition_stats(
+		shard_partition(sim_node_core_of(node_at(busy.sim, index), partition)->shard,
+				partition),
+		&stats);
+	return stats.digest;
+}
+
 /* Leaves node 0 with a write that its backup lacks. The third node takes the key for busy. */
-static struct roles write_in_vain(struct sim *sim)
+static struct roles write_in_vain(struct sim *sim, uint32_t form)
 {
 	struct roles roles;
 	struct front_host *host;
 
 	RUN_UNTIL(sim, 20000, are_all_copied(sim));
-	begin_run(sim);
+	begin_run(sim, form);
 	roles.backup = sim_is_backup(node_at(sim, 1), neighbour()->partition) ? 1 : 2;
 	roles.third = 3 - roles.backup;
-	complete(0, ADD);
+	complete(0, ADD_AND_WAIT);
 	sim_link_of(sim, 0, roles.backup)->is_data_cut = true;
 	ask(0, ADD);
 	run_ms(sim, 5);
-	CU_ASSERT_EQUAL(unit_node_counter(&node_at(sim, 0)->dataplane.node, "op_cas"), 1);
+	CU_ASSERT_EQUAL(front_at(0)->hosts[0].counters[DIALECT_RESP].values[RESP_COUNT_STEP_WRITES],
+			1 + sim->options.acknowledges_locally);
+	CU_ASSERT(digest_at(0) != digest_at(roles.backup));
 	host = &front_at(roles.third)->hosts[0];
 	resp_hint_busy(&resp_host_of(host)->hints,
 		       core_key_hash(host->core->shared, (const uint8_t *)busy.key,
@@ -333,27 +584,43 @@ static bool has_reserved(const struct sim *sim)
 
 static void fail_over(struct sim *sim, struct roles roles)
 {
-	CU_ASSERT(has_reserved(sim));
 	sim_crash_node(sim, 0);
+	if (sim->options.acknowledges_locally)
+		allow_loss();
 	RUN_UNTIL(sim, 10000, serves(sim, roles.backup, neighbour()->partition));
 	CU_ASSERT_EQUAL(neighbour()->forgotten, 0);
 }
 
 /* The round writes nothing, or has such a command before its write. */
-QUIET_SCENES(a_tentative_value_is_not_told, 2, .node_count = 3, .copies = 2)
+QUIET_SCENES(a_tentative_value_is_not_told, 2 * RTE_DIM(forms), .node_count = 3, .copies = 2)
 {
-	const struct roles roles = write_in_vain(sim);
+	const struct roles roles = write_in_vain(sim, variant / 2);
 	const struct client *client = ask(roles.third, TRY);
 	struct client *second = &front_at(roles.third)->clients[0][1];
 
-	if (variant == 1)
+	if (variant % 2 == 1)
 		begin(second, ADD);
+	RUN_UNTIL(sim, 100, has_reserved(sim));
 	run_ms(sim, 20);
 	fail_over(sim, roles);
 	RUN_UNTIL(sim, 10000, !client->is_waiting && !second->is_waiting);
 	complete(roles.backup, ADD);
 	complete(roles.third, READ);
-	CU_ASSERT_EQUAL(busy.floor, 2 + variant);
+	CU_ASSERT_EQUAL(busy.floor, 2 + variant % 2);
+}
+
+QUIET_SCENES(no_command_tells_a_lost_write, COMMAND_COUNT *RTE_DIM(forms), .node_count = 3,
+	     .copies = 2)
+{
+	const struct roles roles = write_in_vain(sim, variant);
+	const struct client *client = ask(roles.third, (enum command)(variant / RTE_DIM(forms)));
+
+	run_ms(sim, 100);
+	CU_ASSERT(client->is_waiting);
+	fail_over(sim, roles);
+	RUN_UNTIL(sim, 20000, !client->is_waiting);
+	complete(roles.backup, ADD);
+	complete(roles.third, READ);
 }
 
 static uint8_t ignore_answer(void *context __rte_unused, struct proxy_request *request __rte_unused)
@@ -365,7 +632,7 @@ static uint8_t ignore_answer(void *context __rte_unused, struct proxy_request *r
 QUIET_SCENES(a_reserving_read_that_is_not_tentative_waits, WIRE_RESERVATION_LEVEL_MAX + 1,
 	     .node_count = 3, .copies = 2)
 {
-	const struct roles roles = write_in_vain(sim);
+	const struct roles roles = write_in_vain(sim, 0);
 	const struct wire_request_op get = unit_operation(WIRE_GET, busy.key, NULL);
 	struct proxy *proxy = front_at(roles.third)->hosts[0].proxy;
 	struct proxy_request request = { .caller = &(struct front_caller){ ignore_answer } };
@@ -385,7 +652,7 @@ QUIET_SCENES(a_reserving_read_that_is_not_tentative_waits, WIRE_RESERVATION_LEVE
 /* The round has read the lost write. Its CAS comes when the new owner has made as many writes. */
 QUIET_SCENE(a_new_owner_does_not_reuse_a_lost_version, .node_count = 3, .copies = 2)
 {
-	const struct roles roles = write_in_vain(sim);
+	const struct roles roles = write_in_vain(sim, 0);
 	struct front_of_node *front = front_at(roles.third);
 	const struct client *client = ask(roles.third, ADD);
 
@@ -393,6 +660,7 @@ QUIET_SCENE(a_new_owner_does_not_reuse_a_lost_version, .node_count = 3, .copies 
 	front->is_frozen = true;
 	/* The owner answers although its backup hears nothing. */
 	RUN_UNTIL(sim, 10, proxy_open(front->hosts[0].proxy) == 0);
+	CU_ASSERT(has_reserved(sim));
 	fail_over(sim, roles);
 	complete(roles.backup, ADD);
 	front->is_frozen = false;
@@ -402,30 +670,144 @@ QUIET_SCENE(a_new_owner_does_not_reuse_a_lost_version, .node_count = 3, .copies 
 	CU_ASSERT_EQUAL(busy.floor, 3);
 }
 
-/* Under load, the owner executes a chain of writes that no backup gets, and dies. */
-QUIET_SCENES(a_chain_of_lost_writes_is_not_told, 12, .node_count = 5, .copies = 2,
-	     .worker_count = 2)
+static void begin_load(struct sim *sim, uint32_t variant)
 {
 	RUN_UNTIL(sim, 20000, are_all_copied(sim));
-	begin_run(sim);
+	begin_run(sim, variant);
 	busy.has_load = true;
 	run_ms(sim, 500 + variant % 3);
-	for (uint32_t i = 1; i < sim->node_count; i++)
-		sim_link_of(sim, 0, i)->is_data_cut =
-			sim_is_backup(node_at(sim, i), neighbour()->partition);
+}
+
+/* Under load, the owner executes a chain of writes that no backup gets, and dies. */
+static void lose_chain(struct sim *sim, uint32_t variant)
+{
+	struct roles roles = { 0 };
+	uint64_t floor;
+
+	begin_load(sim, variant);
+	while (!sim_is_backup(node_at(sim, roles.backup), neighbour()->partition))
+		roles.backup++;
+	sim_link_of(sim, 0, roles.backup)->is_data_cut = true;
 	run_ms(sim, 200);
 	CU_ASSERT(has_reserved(sim));
-	sim_crash_node(sim, 0);
-	RUN_UNTIL(sim, 10000, busy.floor > 200);
-	CU_ASSERT_EQUAL(neighbour()->forgotten, 0);
+	floor = busy.floor;
+	fail_over(sim, roles);
+	RUN_UNTIL(sim, 20000, busy.floor > floor + 100);
 	busy.has_load = false;
+}
+
+QUIET_SCENES(a_chain_of_lost_writes_is_not_told, 24, .node_count = 5, .copies = 2,
+	     .worker_count = 2)
+{
+	lose_chain(sim, variant);
+}
+
+/* ---- asynchronous replication ---- */
+
+#define ASYNCHRONOUS .copies = 2, .acknowledges_locally = true
+
+QUIET_SCENES(a_failover_undoes_no_write_that_wait_has_confirmed, 24, ASYNCHRONOUS, .node_count = 5,
+	     .worker_count = 2)
+{
+	lose_chain(sim, variant);
+	CU_ASSERT(busy.confirmed > 0);
+}
+
+/* The client has watched a write that is lost. The new owner then makes as many writes. */
+QUIET_SCENES(a_watched_write_that_is_lost_aborts_the_transaction, RTE_DIM(forms), ASYNCHRONOUS,
+	     .node_count = 3)
+{
+	const struct roles roles = write_in_vain(sim, variant);
+	const struct client *client = ask(roles.third, ADD_WATCHED);
+
+	RUN_UNTIL(sim, 100, client->command == COMMIT);
+	front_at(roles.third)->is_frozen = true;
+	CU_ASSERT_EQUAL(client->found >> COUNT_SHIFT, 2);
+	fail_over(sim, roles);
+	complete(roles.backup, ADD);
+	front_at(roles.third)->is_frozen = false;
+	wake(front_at(roles.third));
+	RUN_UNTIL(sim, 10000, !client->is_waiting);
+	CU_ASSERT_PTR_NOT_NULL(strstr(client->heard, "*-1"));
+	complete(roles.third, READ);
+	CU_ASSERT_EQUAL(busy.floor, 2);
+}
+
+QUIET_SCENES(a_migration_undoes_no_asynchronous_write, 2 * RTE_DIM(forms), ASYNCHRONOUS,
+	     .node_count = 4, .worker_count = 2)
+{
+	begin_load(sim, variant);
+	for (uint32_t target = 1; target < sim->node_count; target++) {
+		const uint64_t floor = busy.floor;
+
+		/* The migration begins shortly before the clients' next commands. */
+		run_ms(sim, (2 * TICK_US - sim->now_us % TICK_US) / MS - 2 * variant);
+		move_to(sim, target, neighbour()->partition);
+		RUN_UNTIL(sim, 20000, are_all_copied(sim) && busy.floor > floor + 20);
+	}
+	busy.has_load = false;
+}
+
+/* ---- WAIT ---- */
+
+/* Writes a key of the partition at node 0, and returns whether WAIT then counts a replica. */
+static bool is_write_replicated(uint32_t partition)
+{
+	struct client *client = ask(0, GET);
+	char key[16];
+
+	for (uint32_t i = 0;; i++) {
+		sprintf(key, "other-%u", i);
+		if (wire_place_key(key, strlen(key), PARTITIONS, false) == partition)
+			break;
+	}
+	client->input_size -= strlen("PING\n");
+	say(client, "SET %s 1\nWAIT 1 50\nPING\n", key);
+	RUN_UNTIL(busy.sim, 1000, !client->is_waiting);
+	CU_ASSERT_PTR_NULL(strstr(client->heard, "\n-"));
+	return ends_with(client, ":1\r\n+PONG\r\n");
+}
+
+static bool has_backup(uint32_t partition)
+{
+	return cluster_entry(cluster_at(busy.sim, 0), partition)->backups[0].id != 0;
+}
+
+/* Breaks the partition's copies at node 0, as a burst of evictions does that outruns their stream. */
+static void overflow_stream(uint32_t partition)
+{
+	struct copy_outs *outs =
+		&sim_node_core_of(node_at(busy.sim, 0), partition)->replication->out[partition];
+
+	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		while (out->feed.partition && !out->feed.is_broken)
+			replication_feed_check(&out->feed);
+	}
+}
+
+/* The owner gives up the replica of the first write, and no member or owner changes. */
+QUIET_SCENE(wait_does_not_count_a_replica_that_was_dropped, .node_count = 3, .copies = 2)
+{
+	uint32_t first, second;
+
+	begin_run(sim, 0);
+	second = neighbour()->partition;
+	first = (second + 1) % PARTITIONS;
+	run_ms(sim, 20000);
+	CU_ASSERT(is_write_replicated(first) && is_write_replicated(second));
+	overflow_stream(first);
+	RUN_UNTIL(sim, 10000, !has_backup(first));
+	/* WAIT may reply 0, or wait for the new replica. */
+	CU_ASSERT(!is_write_replicated(second) || has_backup(first));
+	RUN_UNTIL(sim, 10000, has_backup(first));
+	CU_ASSERT(is_write_replicated(second));
 }
 
 /* ---- seeds ---- */
 
 static void run_with_load(void *context __rte_unused, struct sim *sim)
 {
-	begin_run(sim);
+	begin_run(sim, sim->options.seed + sim->options.seed / 4);
 	busy.has_load = true;
 	sim_run_steps(sim, sim->steps_left);
 	busy.has_load = false;
@@ -462,6 +844,7 @@ static void a_busy_key_outlives_its_owners_under_all_faults(void)
 	uint64_t survivals = 0;
 
 	busy.answered = busy.failed = busy.reserved = 0;
+	memset(busy.checked, 0, sizeof(busy.checked));
 	for (uint64_t seed = first; seed <= last; seed++) {
 		busy.sim = NULL;
 		survivals += run(&(struct sim_options){
@@ -476,15 +859,24 @@ static void a_busy_key_outlives_its_owners_under_all_faults(void)
 	       busy.answered, busy.failed, busy.reserved);
 	CU_ASSERT(survivals > 0 && busy.failed > 0);
 	CU_ASSERT(busy.reserved > busy.answered / 10);
+	for (size_t form = 0; form < RTE_DIM(forms); form++) {
+		for (uint32_t command = 0; command <= COMMIT; command++)
+			CU_ASSERT(busy.checked[form][command] > 0);
+	}
 }
 
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_tentative_value_is_not_told),
+		UNIT_TEST(no_command_tells_a_lost_write),
 		UNIT_TEST(a_reserving_read_that_is_not_tentative_waits),
 		UNIT_TEST(a_new_owner_does_not_reuse_a_lost_version),
 		UNIT_TEST(a_chain_of_lost_writes_is_not_told),
+		UNIT_TEST(a_failover_undoes_no_write_that_wait_has_confirmed),
+		UNIT_TEST(a_watched_write_that_is_lost_aborts_the_transaction),
+		UNIT_TEST(a_migration_undoes_no_asynchronous_write),
+		UNIT_TEST(wait_does_not_count_a_replica_that_was_dropped),
 		UNIT_TEST(a_busy_key_outlives_its_owners_under_all_faults),
 		{ 0 },
 	};
