@@ -14,6 +14,9 @@
 /* Parts that may grow at a time: the first that is not whole, and those after it. */
 #define WINDOW 64u
 
+/* One place is kept for a sender that has reserved its key. */
+#define PLACES (LARGE_UPLOADS_MAX + 1)
+
 /* When there are too many, one that had no piece for so long makes room for another. */
 #define GIVEN_UP_MS 250u
 
@@ -52,18 +55,19 @@ struct upload {
 		gap_ends_ms; /* until then pieces beyond the window wait for those in it; 0 = none waits */
 	enum upload_state state;
 	enum status answer;
+	/* The sender had reserved the key when the upload began. */
+	bool has_reserved;
 	struct growing_part parts[WINDOW]; /* part n at n % WINDOW */
 };
 
 struct large_uploads {
-	uint64_t marks
-		[LARGE_UPLOADS_MAX]; /* of the names of uploads, so that most need not be looked at */
+	uint64_t marks[PLACES]; /* of the names of uploads, so that most need not be looked at */
 	uint32_t value_size_max;
 	uint64_t bytes_max;
 	uint64_t sweep_at_ms;
 	struct large_upload_stats stats;
 	uint32_t left; /* uploads in UPLOAD_LEFT */
-	struct upload all[LARGE_UPLOADS_MAX];
+	struct upload all[PLACES];
 };
 
 struct large_uploads *large_uploads_create(uint32_t value_size_max, uint64_t bytes_max)
@@ -104,12 +108,17 @@ static bool is_same_sender(const struct large_upload_name *a, const struct large
 	return a->token == b->token && a->session_id == b->session_id;
 }
 
+static bool is_of(const struct upload *upload, const struct key_ref *key)
+{
+	return upload->key.low == key->digest.low && upload->key.high == key->digest.high;
+}
+
 /* One that is open or ended; NULL: there is none. */
 static struct upload *find(struct large_uploads *uploads, const struct large_upload_name *name)
 {
 	uint64_t mark = mark_of(name);
 
-	for (uint32_t i = 0; i < LARGE_UPLOADS_MAX; i++) {
+	for (uint32_t i = 0; i < PLACES; i++) {
 		struct upload *upload = &uploads->all[i];
 
 		if (uploads->marks[i] == mark && is_same_sender(&upload->name, name) &&
@@ -200,7 +209,7 @@ void large_uploads_background(struct shard *shard)
 	    shard->now_ms < uploads->sweep_at_ms)
 		return;
 	uploads->sweep_at_ms = shard->now_ms + SWEEP_MS;
-	for (uint32_t i = 0; i < LARGE_UPLOADS_MAX; i++)
+	for (uint32_t i = 0; i < PLACES; i++)
 		sweep(shard, &uploads->all[i]);
 }
 
@@ -211,7 +220,7 @@ static struct upload *find_place(struct large_uploads *uploads)
 {
 	struct upload *place = NULL;
 
-	for (uint32_t i = 0; i < LARGE_UPLOADS_MAX; i++) {
+	for (uint32_t i = 0; i < PLACES; i++) {
 		struct upload *upload = &uploads->all[i];
 
 		if (upload->state == UPLOAD_FREE)
@@ -223,15 +232,27 @@ static struct upload *find_place(struct large_uploads *uploads)
 	return place;
 }
 
-/* Drops an upload that waits for a copy which takes nothing, so that a silent backup holds up only its own partitions. False: there is none. */
-static bool drop_blocked(struct shard *shard)
+/* Whether the upload waits for a copy that takes nothing. A silent backup must hold up only its own
+ * partitions.
+ */
+static bool awaits_copy(const struct shard *shard, const struct upload *upload)
 {
-	for (uint32_t i = 0; i < LARGE_UPLOADS_MAX; i++) {
+	return shard->now_ms >= upload->grown_ms + GIVEN_UP_MS &&
+	       !partition_export_has_room(upload->partition);
+}
+
+/* Drops an upload that cannot end before that of 'piece', and returns whether there was one. It
+ * waits for a copy, or its sender has lost the key's reservation to the sender of 'piece'.
+ */
+static bool drop_blocked(struct shard *shard, const struct key_ref *key,
+			 const struct large_piece *piece)
+{
+	for (uint32_t i = 0; i < PLACES; i++) {
 		struct upload *upload = &shard->uploads->all[i];
 
 		if (upload->state == UPLOAD_OPEN &&
-		    shard->now_ms >= upload->grown_ms + GIVEN_UP_MS &&
-		    !partition_export_has_room(upload->partition)) {
+		    (awaits_copy(shard, upload) ||
+		     (piece->has_reserved && upload->has_reserved && is_of(upload, key)))) {
 			drop(shard, upload, UPLOAD_FREE);
 			return true;
 		}
@@ -245,7 +266,7 @@ static uint32_t count_open(struct large_uploads *uploads, const struct large_upl
 {
 	uint32_t count = 0;
 
-	for (uint32_t i = 0; i < LARGE_UPLOADS_MAX; i++) {
+	for (uint32_t i = 0; i < PLACES; i++) {
 		struct upload *upload = &uploads->all[i];
 
 		if (upload->state != UPLOAD_OPEN ||
@@ -257,27 +278,31 @@ static uint32_t count_open(struct large_uploads *uploads, const struct large_upl
 	return count;
 }
 
-/* Makes room for 'size' more bytes if somebody seems to have given up; the partition of his upload may have moved. */
-static bool make_room(struct shard *shard, const struct large_upload_name *name, uint32_t size)
+/* Makes room for the value of 'piece' if somebody seems to have given up; the partition of his upload may have moved. */
+static bool make_room(struct shard *shard, const struct key_ref *key,
+		      const struct large_upload_name *name, const struct large_piece *piece)
 {
 	struct large_uploads *uploads = shard->uploads;
 	uint64_t bytes_max = shard->loan.is_open ? uploads->value_size_max : uploads->bytes_max;
 	struct upload *idlest = NULL;
 
+	if (piece->has_reserved)
+		bytes_max += uploads->value_size_max;
 	if (count_open(uploads, name, &idlest) >= LARGE_UPLOADS_PER_SENDER) {
 		if (shard->now_ms < idlest->touched_ms + GIVEN_UP_MS)
 			return false;
 		drop(shard, idlest, UPLOAD_FREE);
 	}
-	while (uploads->stats.bytes + size > bytes_max) {
-		if (drop_blocked(shard))
+	while (uploads->stats.bytes + piece->total > bytes_max) {
+		if (drop_blocked(shard, key, piece))
 			continue;
 		if (count_open(uploads, NULL, &idlest) == 0 ||
 		    shard->now_ms < idlest->touched_ms + GIVEN_UP_MS)
 			return false;
 		drop(shard, idlest, UPLOAD_FREE);
 	}
-	return uploads->stats.open < LARGE_UPLOADS_MAX || drop_blocked(shard);
+	return uploads->stats.open < (piece->has_reserved ? PLACES : LARGE_UPLOADS_MAX) ||
+	       drop_blocked(shard, key, piece);
 }
 
 /* A new upload; NULL: there are too many. */
@@ -286,7 +311,7 @@ static struct upload *begin(struct shard *shard, const struct key_ref *key,
 {
 	struct large_uploads *uploads = shard->uploads;
 	struct partition *partition = shard_partition(shard, key->partition);
-	struct upload *upload = make_room(shard, name, piece->total) ? find_place(uploads) : NULL;
+	struct upload *upload = make_room(shard, key, name, piece) ? find_place(uploads) : NULL;
 
 	if (!upload) {
 		counter_add(&uploads->stats.refused, 1);
@@ -301,6 +326,7 @@ static struct upload *begin(struct shard *shard, const struct key_ref *key,
 		.piece_size = piece->piece_size,
 		.grown_ms = shard->now_ms,
 		.state = UPLOAD_OPEN,
+		.has_reserved = piece->has_reserved,
 	};
 	upload->part_count = large_part_count(&upload->manifest);
 	uploads->marks[upload - uploads->all] = mark_of(name);
@@ -314,11 +340,6 @@ static bool is_current(const struct upload *upload)
 {
 	return upload->epoch == partition_epoch(upload->partition) &&
 	       upload->manifest.id > partition_flushed(upload->partition);
-}
-
-static bool is_of(const struct upload *upload, const struct key_ref *key)
-{
-	return upload->key.low == key->digest.low && upload->key.high == key->digest.high;
 }
 
 /* --- Parts --- */

@@ -49,6 +49,10 @@ struct large_piece {
 	uint32_t piece_size; /* of all its pieces but the last */
 	uint32_t size;       /* of this one */
 	const uint8_t *bytes;
+	/* The sender has reserved the key, so other uploads may be waiting for its write. Its upload
+	 * may therefore exceed the limits of all uploads by one place and one value.
+	 */
+	bool has_reserved;
 };
 
 struct large_upload_stats {

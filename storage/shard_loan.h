@@ -19,7 +19,7 @@ enum item_change {
 };
 
 /* Items are immutable, so the new one exists beside the old one until a grace period has passed. A full shard borrows slabs for that: one
- * for each class of sizes and those of one large value, at most. Until they are given back, it has no room for more bytes of items than
+ * for each class of sizes and those of its uploads, at most. Until they are given back, it has no room for more bytes of items than
  * it had before. Else new keys would take the borrowed blocks. A shard that evicts never borrows.
  *
  * Thread safety: owner core only.

@@ -482,8 +482,8 @@ struct proxy_transfer {
 	 */
 	void (*done)(void *context);
 	void *context;
-	/* The final write carries these request options to release a reserved key. They are 0 if
-	 * the key is not reserved.
+	/* The final write carries these request options to release a reserved key, and the parts
+	 * name their holder. They are 0 if the key is not reserved.
 	 */
 	uint32_t last_options;
 

@@ -209,6 +209,9 @@ static bool ask_part(struct proxy_transfer *transfer, struct proxy_part *part)
 	if (wire_transfer_is_publication(&part->part)) {
 		end_ms += PROXY_TRANSFER_LAST_MS;
 		proxy_request_set_options(&part->request, transfer->last_options);
+	} else if (op.opcode == WIRE_PUT_PART) {
+		proxy_request_set_options(&part->request,
+					  wire_options_of_part(transfer->last_options));
 	}
 	proxy_request_limit(&part->request, end_ms);
 	return true;

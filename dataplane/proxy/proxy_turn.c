@@ -161,7 +161,8 @@ static bool move_request(struct proxy *proxy, struct proxy_request *request)
 	/* A repeated operation may not be the last one of its command, so nothing may depend on it.
 	 */
 	datagram->takes_followers = false;
-	if ((before->options & WIRE_OPTIONS_RESERVATION) && !request->unanswered)
+	if (((before->options & WIRE_OPTIONS_RESERVATION) || request->is_part) &&
+	    !request->unanswered)
 		datagram->options = before->options;
 	proxy_put_into(proxy, datagram, request, &op);
 	proxy_release(proxy, before);

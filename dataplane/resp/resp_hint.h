@@ -14,8 +14,8 @@
 #define RESP_GUESS_SIZE_MAX 47u
 #define RESP_GUESSES 280u
 #define RESP_BUSY_KEYS 128u
-/* For so long after a write conflict on a key, updates reserve the key at its owner when they first
- * read it.
+/* For so long after a write conflict on a key, or a reserved write of a large value, updates reserve
+ * the key at its owner when they first read it.
  */
 #define RESP_BUSY_MS 500u
 

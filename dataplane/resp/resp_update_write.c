@@ -146,6 +146,10 @@ bool resp_update_end_writing(struct resp_update *update, uint8_t outcome, uint8_
 		return meet_limit(update, status);
 	if (status == WIRE_OK) {
 		remember_written(update);
+		/* A large value stays busy, because a conflict would waste two whole transfers. */
+		if (update->state == UPDATE_WRITE_PARTS && update->reservation.options != 0)
+			resp_hint_busy(hints_of(update), update->hash,
+				       front_now_ms(update->host) + RESP_BUSY_MS);
 		proxy_reservation_note_write(&update->reservation,
 					     front_now_ms(update->host) - update->round.read_ms);
 		if (update->is_renaming)

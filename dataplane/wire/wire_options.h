@@ -23,6 +23,10 @@
  * or ends that reservation after the operation. Meanwhile the owner lets all other writes of the
  * key wait.
  *
+ * A PUT_PART is alone in its request, so the first form has no effect on it. The holder's parts use
+ * that form to name the holder and the level, so that the owner admits their upload. An earlier
+ * release ignores them.
+ *
  * The level 7 makes a reservation tentative, and otherwise means level 0. The owner then answers
  * the holder's reads at once, even if its replicas lack the value. The holder must tell nobody
  * what it has read until its own conditional write has succeeded. An earlier release takes 7 for
@@ -58,6 +62,12 @@ static inline uint32_t wire_options_reserving(uint32_t holder, uint32_t level)
 {
 	return holder << WIRE_OPTIONS_HOLDER_SHIFT | level << WIRE_OPTIONS_LEVEL_SHIFT |
 	       WIRE_OPTIONS_RESERVATION;
+}
+
+/* Returns the options for the parts that the holder of a reservation uploads, or 0 for 0. */
+static inline uint32_t wire_options_of_part(uint32_t options)
+{
+	return options & ~(WIRE_OPTIONS_RESERVATION | WIRE_OPTIONS_ENDS);
 }
 
 static inline bool wire_options_reserve(uint32_t options)

@@ -55,6 +55,15 @@ uint32_t request_reserve(struct core *core, const struct request *request)
 	return RESERVATION_NONE;
 }
 
+bool request_is_part_of_holder(const struct core *core, const struct request *request, uint32_t i)
+{
+	const uint32_t options = request_options(request->view);
+	const struct reservation *reservation =
+		&core->reservations.slots[digest_of(core, i) % RESERVATION_SLOTS];
+
+	return options != 0 && options == wire_options_of_part(reservation->options);
+}
+
 void request_end_reservation(struct core *core, const struct request *request)
 {
 	struct core_reservations *all = &core->reservations;

@@ -38,6 +38,19 @@ static inline bool request_may_meet_reservation(const struct core *core)
  */
 uint32_t request_reserve(struct core *core, const struct request *request);
 
+/* Returns whether the PUT_PART that is operation 'i' of the batch comes from the latest holder of
+ * its key.
+ */
+bool request_is_part_of_holder(const struct core *core, const struct request *request, uint32_t i);
+
+/* Returns whether a write that was answered 'status' will be sent again. Its reservation and its
+ * upload then go on.
+ */
+static inline bool request_comes_again(uint8_t status)
+{
+	return status == WIRE_RETRY || status == WIRE_NO_UPLOAD;
+}
+
 /* Ends the reservation that the request names, if it still holds. */
 void request_end_reservation(struct core *core, const struct request *request);
 

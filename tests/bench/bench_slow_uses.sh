@@ -11,7 +11,7 @@
 
 test_slow_uses() {
 	PRODUCTION_PLAIN=1 PRODUCTION_DELAY_US=250 production_form
-	in_net hub env PYTHONPATH="$TOP/tests/integration" python3 "$TOP/tests/bench/slow_uses.py" 10.77.0.1:6379 || fail "slow_uses.py"
+	in_net hub env PYTHONPATH="$TOP/tests/integration" python3 "$TOP/tests/bench/slow_uses.py" 10.77.0.{1,2,3}:6379 || fail "slow_uses.py"
 }
 
 run_tests

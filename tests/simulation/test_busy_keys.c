@@ -403,6 +403,7 @@ static void turn_front(void *context)
 	struct front_of_node *front = context;
 	struct unit_node *node = &front->node->dataplane.node;
 	bool is_starved = false;
+	uint64_t due_ms;
 
 	for (uint32_t i = 0; i < node->shared->worker_count && !front->is_frozen; i++) {
 		if (node->stalled >> i & 1)
@@ -419,6 +420,10 @@ static void turn_front(void *context)
 		if (front->hosts[i].needs_turn)
 			wake(front);
 		unit_node_receive(node, i, NULL, NULL, 0);
+		due_ms = RTE_MAX(front_host_due_ms(&front->hosts[i]), node->cores[i]->now_ms + 1);
+		if (due_ms != UINT64_MAX)
+			sim_turn_in(busy.sim, front->node->options.index,
+				    (due_ms - node->cores[i]->now_ms) * MS);
 	}
 	if (is_starved)
 		sim_turn_in(busy.sim, front->node->options.index, FRONT_STARVED_MS * MS);
@@ -702,6 +707,94 @@ QUIET_SCENES(a_chain_of_lost_writes_is_not_told, 24, .node_count = 5, .copies = 
 	lose_chain(sim, variant);
 }
 
+/* ---- values of which the owner takes one upload at a time ---- */
+
+/* Links carry 10 Gbit/s. Without a rate, the frames of all uploads would arrive within the same
+ * 200 microseconds and in any order, and the owner joins only so many datagrams at a time.
+ */
+static void give_links_a_rate(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count * sim->node_count; i++) {
+		struct link *link = sim_link_of(sim, i / sim->node_count, i % sim->node_count);
+
+		link->bytes_per_s = 1250000000;
+		link->clogged_until_us = UINT64_MAX;
+	}
+}
+
+static uint64_t count_at_fronts(uint32_t counter)
+{
+	uint64_t sum = 0;
+
+	for (uint32_t i = 0; i < busy.sim->node_count; i++) {
+		struct front_totals totals;
+
+		front_node_add_up(&front_at(i)->front, DIALECT_RESP, &totals);
+		sum += totals.sums[counter];
+	}
+	return sum;
+}
+
+/* Lets one client of each worker add to the number 'count' times, and another one read meanwhile.
+ * Returns when they have finished, or after 'ms'.
+ */
+static void add_at_all_workers(uint64_t count, uint32_t ms)
+{
+	const uint64_t end_us = busy.sim->now_us + ms * MS;
+	uint64_t begun[SIM_NODE_MAX][SIM_WORKER_MAX] = { 0 };
+	bool is_waiting = true;
+
+	while (is_waiting && busy.sim->now_us < end_us) {
+		is_waiting = false;
+		for (uint32_t i = 0; i < busy.sim->node_count; i++) {
+			for (uint32_t j = 0; j < busy.sim->options.worker_count; j++) {
+				struct client *writer = &front_at(i)->clients[j][0];
+				struct client *reader = writer + 1;
+
+				if (!writer->is_waiting && begun[i][j] < count) {
+					begin(writer, begun[i][j]++ % 2 ? ADD_BY_SCRIPT : ADD);
+					if (!reader->is_waiting)
+						begin(reader, GET);
+					wake(front_at(i));
+				}
+				is_waiting |= writer->is_waiting || reader->is_waiting;
+			}
+		}
+		run_ms(busy.sim, 1);
+	}
+	CU_ASSERT_FALSE(is_waiting);
+}
+
+/* The uploads of the first round wait for the key's holder, and fill the owner's room for uploads. */
+QUIET_SCENES(all_workers_take_turns_at_a_large_hash, 8, .node_count = 3, .copies = 2,
+	     .worker_count = 3)
+{
+	const uint32_t writer_count = sim->node_count * sim->options.worker_count, count = 8;
+	const uint64_t failed = busy.failed;
+	struct client *client;
+
+	RUN_UNTIL(sim, 20000, are_all_copied(sim));
+	begin_run(sim, 1);
+	give_links_a_rate(sim);
+	client = ask(0, ADD);
+	client->input_size -= strlen("PING\n");
+	say(client,
+	    "EVAL \"local s = 'x' while #s < %u do s = s .. s end "
+	    "return redis.call('hset', KEYS[1], 'padding', s)\" 1 %s\nPING\n",
+	    UNIT_NODE_LARGE_VALUE_MAX / 2, busy.key);
+	RUN_UNTIL(sim, 1000, !client->is_waiting);
+	CU_ASSERT(ends_with(client, ":1\r\n+PONG\r\n"));
+	/* A write takes about 20 ms, and one that waits for a blocked upload takes 250 ms. */
+	add_at_all_workers(count, writer_count * count * 40);
+	CU_ASSERT_EQUAL(busy.failed, failed);
+	CU_ASSERT_EQUAL(busy.floor, 1 + writer_count * count);
+	CU_ASSERT(unit_node_counter(&node_at(sim, 0)->dataplane.node, "uploads_full") > 0);
+	/* A worker loses its first round, in which it does not know that the key is busy, and
+	 * seldom another.
+	  */
+	CU_ASSERT(count_at_fronts(RESP_COUNT_STEP_CONFLICTS) <= writer_count + 2);
+}
+
 /* ---- asynchronous replication ---- */
 
 #define ASYNCHRONOUS .copies = 2, .acknowledges_locally = true
@@ -873,6 +966,7 @@ int main(void)
 		UNIT_TEST(a_reserving_read_that_is_not_tentative_waits),
 		UNIT_TEST(a_new_owner_does_not_reuse_a_lost_version),
 		UNIT_TEST(a_chain_of_lost_writes_is_not_told),
+		UNIT_TEST(all_workers_take_turns_at_a_large_hash),
 		UNIT_TEST(a_failover_undoes_no_write_that_wait_has_confirmed),
 		UNIT_TEST(a_watched_write_that_is_lost_aborts_the_transaction),
 		UNIT_TEST(a_migration_undoes_no_asynchronous_write),

@@ -109,7 +109,7 @@ static void one_sender_has_few_uploads_at_a_time(void)
 	struct fixture_key key;
 	struct key_ref ref;
 	uint8_t bytes[PIECE] = { 0 };
-	struct large_piece piece = { TOTAL, 0, PIECE, PIECE, bytes };
+	struct large_piece piece = { TOTAL, 0, PIECE, PIECE, bytes, false };
 	struct large_upload_name name = { .token = 7 };
 
 	open_fixture(&fixture);
@@ -134,6 +134,44 @@ static void one_sender_has_few_uploads_at_a_time(void)
 	CU_ASSERT(stats_of(&fixture).bytes <= LARGE_FIXTURE_SIZE_MAX);
 	CU_ASSERT(stats_of(&fixture).bytes > LARGE_FIXTURE_SIZE_MAX - 2 * TOTAL);
 	fixture_close(&fixture);
+}
+
+/* Begins the upload of sender 'token' to the key 'number'. */
+static enum status begin_upload(struct fixture *fixture, uint64_t number, uint64_t token,
+				uint32_t total, bool has_reserved)
+{
+	static const uint8_t bytes[PIECE];
+	const struct large_piece piece = { total, 0, PIECE, PIECE, bytes, has_reserved };
+	struct fixture_key key;
+	const struct key_ref ref = fixture_key(fixture, number, &key);
+
+	return large_upload_put(fixture->shard, &ref, &(struct large_upload_name){ .token = token },
+				&piece);
+}
+
+/* Other senders have taken all bytes, or all places. */
+static void the_holder_of_a_key_may_exceed_the_limits_by_one_upload(void)
+{
+	static const uint32_t totals[] = { LARGE_FIXTURE_SIZE_MAX, 2 * PIECE };
+
+	for (uint32_t i = 0; i < 2; i++) {
+		const uint32_t total = totals[i];
+		struct fixture fixture;
+		uint64_t others = 0;
+
+		open_fixture(&fixture);
+		while (begin_upload(&fixture, 1, others, total, false) == STATUS_OK)
+			others++;
+		CU_ASSERT_EQUAL(others, i == 0 ? 1 : LARGE_UPLOADS_MAX);
+		CU_ASSERT_EQUAL(begin_upload(&fixture, 1, 101, total, true), STATUS_OK);
+		CU_ASSERT_EQUAL(begin_upload(&fixture, 2, 102, total, true), STATUS_RETRY);
+		CU_ASSERT_EQUAL(begin_upload(&fixture, 1, 103, total, false), STATUS_RETRY);
+		/* The first holder's time is over, so its upload gives way to that of the next. */
+		CU_ASSERT_EQUAL(begin_upload(&fixture, 1, 104, total, true), STATUS_OK);
+		CU_ASSERT_EQUAL(begin_upload(&fixture, 1, 101, total, false), STATUS_RETRY);
+		CU_ASSERT_EQUAL(stats_of(&fixture).open, others + 1);
+		fixture_close(&fixture);
+	}
 }
 
 /* Another owner was between: what he did with the parts is not known. */
@@ -253,6 +291,7 @@ int main(void)
 		UNIT_TEST(an_upload_without_an_end_is_dropped),
 		UNIT_TEST(late_pieces_of_a_value_leave_nothing),
 		UNIT_TEST(one_sender_has_few_uploads_at_a_time),
+		UNIT_TEST(the_holder_of_a_key_may_exceed_the_limits_by_one_upload),
 		UNIT_TEST(a_new_epoch_ends_an_upload),
 		UNIT_TEST(a_frozen_partition_keeps_its_parts),
 		UNIT_TEST(a_slow_copy_slows_parts_alone),

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "dataplane/wire/wire_part.h"
 #include "dataplane/worker/request_dispatch.h"
 #include "tests/unit/dataplane/worker/story.h"
 
@@ -39,7 +40,9 @@ static void begin(void)
 	story.node.cores[0]->guest.answer = note_answer;
 }
 
-/* Each letter of 'keys' is an operation: a capital sets its key, and a small one gets it. A '?' is an invalid operation. */
+/* Each letter of 'keys' is an operation: a capital sets its key, and a small one gets it. A '?' is an invalid operation.
+ * A '^' publishes an upload to the key k that lacks its parts.
+ */
 static void request(char name, const char *keys, uint32_t options)
 {
 	uint8_t bytes[1400] = { 0 }, *at = bytes + WIRE_HEADER_SIZE;
@@ -53,11 +56,18 @@ static void request(char name, const char *keys, uint32_t options)
 	struct rte_mbuf *mbuf;
 
 	for (; *keys; keys++) {
-		const char key[2] = { (char)(*keys | 0x20) };
+		const char key[2] = { (char)(*keys == '^' ? 'k' : *keys | 0x20) };
 		const uint8_t write = *keys == '?' ? WIRE_CAS : WIRE_SET;
-		const struct wire_request_op op =
+		struct wire_request_op op =
 			unit_operation(*keys >= 'a' ? WIRE_GET : write, key, NULL);
+		uint8_t upload[WIRE_UPLOAD_SIZE];
 
+		if (*keys == '^') {
+			wire_upload_write(upload, &(struct wire_upload){ 1, 100000 });
+			op.flags |= WIRE_UPLOAD;
+			op.value = upload;
+			op.value_size = sizeof(upload);
+		}
 		at = wire_request_op_write(at, &op);
 	}
 	local.size = (uint16_t)(at - bytes);
@@ -117,6 +127,18 @@ static void a_reservation_ends_by_its_time(void)
 	expect_after(0, "E+F+");
 	CU_ASSERT_EQUAL(unit_node_counter(&story.node, "parked_refused"), 0);
 	CU_ASSERT_EQUAL(wire_options_reservation_ms(UINT32_MAX), 2000);
+	story_end(&story);
+}
+
+static void a_write_that_comes_before_its_parts_keeps_the_key(void)
+{
+	begin();
+	request('A', "k", FIRST);
+	request('B', "k", SECOND);
+	request('C', "^", FIRST | WIRE_OPTIONS_ENDS);
+	expect_after(1, "A+C!");
+	request('D', "K", FIRST | WIRE_OPTIONS_ENDS);
+	expect_after(0, "D+B+");
 	story_end(&story);
 }
 
@@ -199,6 +221,7 @@ int main(void)
 		UNIT_TEST(waiting_writes_run_between_two_holders),
 		UNIT_TEST(a_hand_over_parks_no_operation_of_another_partition),
 		UNIT_TEST(a_reservation_ends_by_its_time),
+		UNIT_TEST(a_write_that_comes_before_its_parts_keeps_the_key),
 		UNIT_TEST(a_request_waits_for_one_key_only),
 		UNIT_TEST(a_request_of_several_batches_waits_too),
 		UNIT_TEST(the_map_version_of_a_client_holds_no_options),
