@@ -18,7 +18,7 @@
 
 /* Returns the item clock's time, which stands still once the lease has ended at 'until_ms'. After a
  * small backward correction it also stands still instead of going back, or expired items would
- * return.
+ * return. A core that has missed the whole first lease has the time 0, at which nothing expires.
  */
 static inline uint64_t core_time_under_lease(struct core *core, uint64_t until_ms)
 {
@@ -27,8 +27,7 @@ static inline uint64_t core_time_under_lease(struct core *core, uint64_t until_m
 	core->is_time_held = core->now_ms >= (until_ms & ~CORE_LEASE_UNFENCED) &&
 			     (!(until_ms & CORE_LEASE_UNFENCED) ||
 			      item_ms > core->leased_item_ms + CORE_LEASE_LEAP_MS);
-	if (core->leased_item_ms == 0 ||
-	    (!core->is_time_held && core->leased_item_ms - item_ms > SHARD_CLOCK_AHEAD_MS_MAX))
+	if (!core->is_time_held && core->leased_item_ms - item_ms > SHARD_CLOCK_AHEAD_MS_MAX)
 		core->leased_item_ms = item_ms;
 	return core->leased_item_ms;
 }

@@ -572,6 +572,25 @@ static void a_node_whose_time_is_over_answers_for_nothing_of_its_own(void)
 	story_end(&story);
 }
 
+static void a_jump_before_the_first_look_at_a_lease_is_not_kept(void)
+{
+	struct story story;
+	struct core *core;
+	uint64_t before_ms;
+
+	story_begin(&story, 0);
+	core = story.node.cores[0];
+	before_ms = core_item_ms(core);
+	story.node.shared->serves_until_ms = core->now_ms + 5000;
+	unit_node_advance(&story.node, 30000);
+	CU_ASSERT(core_item_ms(core) <= before_ms);
+	story.node.shared->item_shift_ms -= 30000;
+	story.node.shared->serves_until_ms = core->now_ms + 5000;
+	unit_node_advance(&story.node, 0);
+	CU_ASSERT_EQUAL(core_item_ms(core), before_ms);
+	story_end(&story);
+}
+
 static void without_fencing_only_a_leap_makes_requests_wait(void)
 {
 	struct story story;
@@ -672,6 +691,7 @@ int main(void)
 		UNIT_TEST(a_node_whose_time_is_over_answers_for_nothing_of_its_own),
 		UNIT_TEST(a_partition_taken_empty_numbers_its_writes_from_then),
 		UNIT_TEST(each_core_counts_what_it_executes_of_a_partition),
+		UNIT_TEST(a_jump_before_the_first_look_at_a_lease_is_not_kept),
 		UNIT_TEST(without_fencing_only_a_leap_makes_requests_wait),
 		UNIT_TEST(many_refusals_fit_their_datagram),
 		{ NULL, NULL },
