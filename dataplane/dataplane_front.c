@@ -22,18 +22,37 @@
 #define CONNECTION_BYTES 144u
 #define DATAGRAM_BYTES 512u
 
+static uint32_t count_fronts(const struct dataplane_options *options)
+{
+	return options->guest_core_count ? options->guest_core_count : options->worker_count;
+}
+
+/* Returns a front's budget for unread replies. It has as much again for values in transit. */
+static uint64_t budget_of(const struct dataplane_options *options)
+{
+	uint64_t held = options->memory_limit_bytes / HELD_SHARE;
+
+	if (options->buffer_bytes_max)
+		held = RTE_MIN(held, options->buffer_bytes_max);
+	return held / count_fronts(options);
+}
+
+uint64_t dataplane_front_heap_bytes(const struct dataplane *dp)
+{
+	return 2 * budget_of(&dp->options);
+}
+
 static int make_fronts(struct front_node *node, const struct dataplane_options *options)
 {
 	uint32_t first = options->guest_core_count > 0 ? options->worker_count : 0;
 	uint32_t end = options->worker_count + options->guest_core_count;
 	struct core *const *cores = node->shared->cores;
-	uint64_t held = node->memory_limit_bytes / HELD_SHARE;
 	int status = 0;
 
-	if (options->buffer_bytes_max)
-		held = RTE_MIN(held, options->buffer_bytes_max);
 	node->limits.spares_kernel = options->buffer_bytes_max != 0;
-	node->limits.held_size_max = held / (end - first);
+	node->limits.held_size_max = budget_of(options);
+	/* A memory limit leaves no room for a loan, since all threads may use their shares too. */
+	node->loan.size = options->buffer_bytes_max ? 0 : budget_of(options) * (end - first - 1);
 	for (uint32_t i = first; i < end && status == 0; i++)
 		status = front_create(node, cores[i]);
 	return status;
@@ -56,8 +75,7 @@ uint64_t dataplane_front_bytes_max(const struct dataplane_options *options,
 				   const struct front_limits *limits, bool serves_resp,
 				   bool has_tls)
 {
-	uint64_t fronts =
-		options->guest_core_count ? options->guest_core_count : options->worker_count;
+	uint64_t fronts = count_fronts(options);
 	uint64_t front = FRONT_SLOTS_MAX * (uint64_t)FRONT_SLOT_SIZE +
 			 PROXY_DATAGRAMS_MAX * (DATAGRAM_BYTES + port_mtu_max(&options->port)) +
 			 limits->output_size_max + FRONT_SETTLED_SIZE + options->value_size_max;

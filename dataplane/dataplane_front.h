@@ -35,6 +35,9 @@ uint64_t dataplane_front_bytes_max(const struct dataplane_options *options,
 				   const struct front_limits *limits, bool serves_resp,
 				   bool has_tls);
 
+/* Returns how many bytes of buffers one front may have without the loan of the others' budgets. */
+uint64_t dataplane_front_heap_bytes(const struct dataplane *dataplane);
+
 /* Creates a front for each TCP thread, or for each worker if there are no TCP threads. Call it
  * before the workers start. Returns 0 or -errno.
  */

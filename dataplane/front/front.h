@@ -300,6 +300,16 @@ struct reclaim;
 /* A front opens so many file descriptors for itself. */
 #define FRONT_DESCRIPTORS 4u
 
+/* Each thread has only a share of the node's budgets, but one client's pipeline or transaction is
+ * served by one thread. So one thread at a time may raise its budgets to those of the whole node.
+ */
+struct front_loan {
+	/* Each of the borrower's budgets grows by so many bytes. With 0, nothing is lent. */
+	uint64_t size;
+	/* Access is atomic. */
+	bool is_taken;
+};
+
 /* What the fronts of a node share. */
 struct front_node {
 	struct core_shared *shared;
@@ -326,6 +336,7 @@ struct front_node {
 	uint32_t next;
 	/* So many connections are open. All fronts change it atomically. */
 	_Alignas(64) uint32_t connection_count;
+	struct front_loan loan;
 	struct front *fronts[WORKER_COUNT_MAX];
 	/* Other threads read each front's counters and refusals through these. */
 	const struct front_host *hosts[WORKER_COUNT_MAX];

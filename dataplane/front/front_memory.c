@@ -4,6 +4,8 @@
  *
  * It runs on the thread that serves the connection.
  */
+#include <malloc.h>
+
 #include "dataplane/front/front_waiter.h"
 
 #define SMALL_SIZE_MAX 16384u
@@ -20,6 +22,34 @@
 #define SURVEY_MS 50u
 #define SILENT_MS 200u
 
+/* ---- the node's loan ---- */
+
+void front_memory_take_loan(struct front_host *host)
+{
+	struct front_loan *loan = host->pools.memory.loan;
+
+	if (!loan || loan->size == 0 || __atomic_load_n(&loan->is_taken, __ATOMIC_RELAXED) ||
+	    __atomic_exchange_n(&loan->is_taken, true, __ATOMIC_RELAXED))
+		return;
+	host->pools.memory.loan_size = loan->size;
+	host->large_size_max += loan->size;
+}
+
+void front_memory_return_loan(struct front_host *host)
+{
+	struct front_pools *pools = &host->pools;
+	const uint64_t own_size = host->large_size_max - pools->memory.loan_size;
+
+	assert(pools->memory.loan_size > 0);
+	if (host->large_size + pools->promised + pools->wanted > own_size / 4)
+		return;
+	host->large_size_max = own_size;
+	pools->memory.loan_size = 0;
+	/* Each thread has a heap of its own, which would keep the size of the loan. */
+	malloc_trim(0);
+	__atomic_store_n(&pools->memory.loan->is_taken, false, __ATOMIC_RELAXED);
+}
+
 /* ---- what fits ---- */
 
 uint64_t front_memory_limit(const struct front_host *host, enum front_stage stage)
@@ -29,6 +59,14 @@ uint64_t front_memory_limit(const struct front_host *host, enum front_stage stag
 	if (!host->pools.memory.has_stages)
 		return host->large_size_max + value + MARGIN_SIZE;
 	return host->large_size_max + ((uint64_t)stage + 1) * (value + FRONT_STAGE_SIZE);
+}
+
+bool front_memory_reach(struct front_host *host, uint64_t size, enum front_stage stage)
+{
+	if (likely(size <= front_memory_limit(host, stage)))
+		return true;
+	front_memory_take_loan(host);
+	return size <= front_memory_limit(host, stage);
 }
 
 uint64_t front_memory_borrowed(const struct front_host *host)
@@ -152,8 +190,9 @@ bool front_memory_has(struct front_host *host, uint64_t size)
 {
 	uint64_t reserve = size > SHORT_BLOCK_SIZE ? RESERVE_SIZE : 0;
 
-	if (host->large_size - front_memory_borrowed(host) + size + reserve <=
-	    front_memory_limit(host, FRONT_STAGE_REPLY))
+	if (front_memory_reach(host,
+			       host->large_size - front_memory_borrowed(host) + size + reserve,
+			       FRONT_STAGE_REPLY))
 		return true;
 	host->pools.memory.refused += size;
 	return false;
@@ -228,15 +267,18 @@ enum front_verdict front_memory_ask_for_command(struct front_session *session,
 	struct front_host *host = session->host;
 	struct front_pools *pools = &host->pools;
 	const struct front_waker waker = front_waker_of_command(session);
-	const uint64_t limit = front_memory_limit(host, FRONT_STAGE_COMMAND);
-	const uint64_t whole = allocation->held_size + allocation->size,
-		       half = host->large_size_max / 2;
+	const uint64_t whole = allocation->held_size + allocation->size;
 	enum front_verdict verdict = FRONT_REFUSED;
+	uint64_t limit, half;
 
 	if (admit_small(session, allocation)) {
 		front_waiter_cancel(host, waker.waiter);
 		return FRONT_GO;
 	}
+	/* Without a loan, such a command is refused unless it finds room at once. */
+	front_memory_reach(host, whole + host->large_size_max / 2, FRONT_STAGE_COMMAND);
+	limit = front_memory_limit(host, FRONT_STAGE_COMMAND);
+	half = host->large_size_max / 2;
 	allocation->kind =
 		allocation->is_unfinished ? FRONT_GROWTH : kind_of(false, allocation->size);
 	if (allocation->is_scan)

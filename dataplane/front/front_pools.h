@@ -17,6 +17,7 @@
  * turn, or it is dropped.
  */
 struct front_host;
+struct front_loan;
 struct front_session;
 struct front_waiter;
 
@@ -107,6 +108,10 @@ struct front_memory_pool {
 	 * for a dialect and seldom used.
 	 */
 	uint64_t borrowed_size_max;
+	/* This is the node's loan, or NULL. */
+	struct front_loan *loan;
+	/* This is the loan's size while this thread has it, and otherwise 0. */
+	uint64_t loan_size;
 	/* Allocations of this many bytes have failed since front_stall.c last looked for shortages.
 	 */
 	uint64_t refused;
@@ -216,6 +221,12 @@ bool front_memory_is_spare(const struct front_host *host, uint64_t size);
  */
 bool front_memory_has(struct front_host *host, uint64_t size);
 uint64_t front_memory_limit(const struct front_host *host, enum front_stage stage);
+/* Whether 'size' bytes are within the limit of 'stage'. If not, this first tries to take the loan. */
+bool front_memory_reach(struct front_host *host, uint64_t size, enum front_stage stage);
+/* Takes the node's loan, unless a thread has it. */
+void front_memory_take_loan(struct front_host *host);
+/* Gives this thread's loan back if its commands use at most a quarter of its own budget. */
+void front_memory_return_loan(struct front_host *host);
 
 /* ---- time ---- */
 

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Closes connections that hold scarce memory or reply slots without making progress. It closes none
- * unless other clients lack what they hold.
+ * unless other clients lack what they hold, or the client and the node wait for each other.
  *
  * It runs on the thread that serves the connection.
  */
 #include <linux/sock_diag.h>
+#include <netinet/tcp.h>
 
 #include "dataplane/front/front_host.h"
 #include "dataplane/front/front_state.h"
@@ -17,6 +18,8 @@
  */
 #define HASTY_STALLED_MS 200u
 #define HASTE_MS 3000u
+/* A client that only sends, and whose commands find no more room, is closed after so long. */
+#define DEADLOCK_MS 10000u
 /* A client makes progress when it has sent or read an eighth of the bytes that it holds, or
  * PROGRESS_SIZE_MAX.
  */
@@ -154,11 +157,36 @@ static uint32_t missing_slots(const struct front_host *host)
 	return FRONT_SLOTS_RESERVE - RTE_MIN(host->free_count, FRONT_SLOTS_RESERVE);
 }
 
+/* A socket becomes writable only when much of its buffer is free, so a slow reader may seem idle. */
+static bool is_kernel_sending(const struct connection *connection)
+{
+	struct tcp_info info;
+	socklen_t size = sizeof(info);
+
+	return getsockopt(connection->fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+	       info.tcpi_last_data_sent < DEADLOCK_MS;
+}
+
+/* Closes the clients that cannot finish sending their pipelines, and will not read before that. */
+static void end_deadlocks(struct front *front)
+{
+	struct connection *connection = front->open.oldest, *younger;
+
+	for (; connection && connection->active_ms + DEADLOCK_MS <= front->core->now_ms;
+	     connection = younger) {
+		younger = connection->younger;
+		if (wants_to_be_read_ahead(connection) && !is_kernel_sending(connection))
+			front_connection_kick(front, connection,
+					      "closed: it sent more commands than the node can "
+					      "hold, and read no replies");
+	}
+}
+
 static void scan(struct front *front)
 {
 	struct front_host *host = &front->host;
 	const bool is_new = front->core->now_ms >= front->scanned_ms + HASTY_STALLED_MS;
-	struct shortage buffers = { held_size_of, front->held_size_max, 0, BUFFERS, NULL, NULL };
+	struct shortage buffers = { held_size_of, held_limit_of(front), 0, BUFFERS, NULL, NULL };
 
 	front->scanned_ms = front->core->now_ms;
 	for (struct connection *connection = front->open.oldest; connection;
@@ -177,6 +205,10 @@ static void scan(struct front *front)
 					  "closed: it held open commands", NULL, NULL });
 	relieve(front, buffers);
 	host->pools.memory.refused = 0;
+	if (front->has_unread_pipelines) {
+		front_memory_take_loan(host);
+		end_deadlocks(front);
+	}
 }
 
 /* While datagrams are scarce, this copies unsent answers out of them. Those copies and the waiters

@@ -293,6 +293,12 @@ static inline bool wants_to_be_read_ahead(const struct connection *connection)
 	       !connection->is_writable;
 }
 
+/* Returns how many bytes the front may buffer at present. */
+static inline uint64_t held_limit_of(const struct front *front)
+{
+	return front->held_size_max + front->host.pools.memory.loan_size;
+}
+
 static inline uint64_t held_size_of(const struct connection *connection)
 {
 	return connection->input.size + connection->output.size + connection->spool.size;

@@ -257,8 +257,9 @@ static bool begin_first(struct resp_slot *slot, struct front_output *output)
 		begin_fetch(slot, NULL);
 		return true;
 	}
-	if (!slot->batch || slot->batch->reply_size + descriptor.size <=
-				    front_memory_limit(front->host, FRONT_STAGE_VALUE))
+	if (!slot->batch ||
+	    front_memory_reach(front->host, slot->batch->reply_size + descriptor.size,
+			       FRONT_STAGE_VALUE))
 		verdict = front_value_find_memory(&user, front_waker_of_slot(front),
 						  descriptor.size, &room);
 	if (verdict == FRONT_REFUSED) {

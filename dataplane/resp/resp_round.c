@@ -240,7 +240,7 @@ bool resp_round_lack_memory(struct resp_update *update, size_t size)
 	const struct resp_batch *batch = update->first->batch;
 
 	if (batch &&
-	    batch->reply_size + size > front_memory_limit(update->host, FRONT_STAGE_COMMAND))
+	    !front_memory_reach(update->host, batch->reply_size + size, FRONT_STAGE_COMMAND))
 		update->first->end_ms = 0;
 	update->paused_until_ms = front_now_ms(update->host) + (update->wanted_size ? 0 : 2);
 	return resp_round_end(update);

@@ -238,6 +238,16 @@ def long_pipeline() -> None:
     assert link.replies.read() == b"".join(OK + encode([value])[4:] for value in values)
 
 
+def long_transactions() -> None:
+    """Eight connections, which have different workers, take turns with a transaction and a pipeline of 30 MB each."""
+    value = b"v" * 10000
+    for link in [Link(NODES[0]) for _ in range(8)]:
+        link.socket.sendall(b"MULTI\r\n" + encode(["SET", "k", value]) * 3000 + b"EXEC\r\n")
+        assert [link.read() for _ in range(3002)][-1] == b"*3000\r\n" + OK * 3000
+        link.socket.sendall((encode(["SET", "k", value]) + b"GET k\r\n") * 3000)
+        assert all(link.read() + link.read() == OK + encode([value])[4:] for _ in range(3000))
+
+
 def room_returns() -> None:
     """One client uses up the room for pipelines. It keeps that room until another one needs it."""
     def send_while_taken(link: Link, data: memoryview) -> memoryview:
@@ -295,5 +305,5 @@ def rude() -> None:
 
 if __name__ == "__main__":
     CHECKS = (limiter, window, lock, spring, aspnet, scan, flush, pipeline, long_pipeline, room_returns, frozen, rude,
-              overfill, scripts_when_full, renames, wait)
+              long_transactions, overfill, scripts_when_full, renames, wait)
     {check.__name__: check for check in CHECKS}[CHECK]()

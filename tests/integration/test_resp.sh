@@ -122,6 +122,25 @@ test_a_client_may_send_a_long_pipeline_before_it_reads() {
 	holds long_pipeline "${NODES[0]}"
 }
 
+resident_kb() {
+	awk '/^RssAnon/ { print $2 }' "/proc/$(node_pid a/1)/status"
+}
+
+# has_resident_at_most KB
+has_resident_at_most() {
+	(($(resident_kb) <= $1))
+}
+
+test_eight_workers_take_a_transaction_as_long_as_one_does() {
+	local before
+	net_create a
+	lone_node --set storage.memory=1G --set data.workers=8 --set tcp.threads=0
+	before=$(resident_kb)
+	holds long_transactions "${NODES[0]}"
+	# Heaps that kept what they had borrowed would take 240 MB.
+	is_sanitized || wait_until 10 has_resident_at_most $((before + 120000))
+}
+
 test_a_pipeline_goes_on_when_room_returns() {
 	net_create a
 	lone_node --set storage.memory=1G --set data.workers=1 --set memcached.threads=0

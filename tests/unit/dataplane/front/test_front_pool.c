@@ -132,6 +132,78 @@ static void nobody_is_closed_for_a_client_that_never_reads(void)
 	close_front();
 }
 
+/* Sends 'GET a' for 'ms' without reading, and returns how many bytes the node has taken. */
+static size_t send_blindly(int client, uint32_t ms)
+{
+	static char gets[INPUT_SIZE];
+	const size_t size = sizeof(gets) / 1024 * 1024;
+	size_t sent = 0;
+
+	memset(gets, ' ', size);
+	for (size_t at = 0; at < size; at += 1024) {
+		memcpy(gets + at, "GET k", 5);
+		gets[at + 1023] = '\n';
+	}
+	for (uint32_t i = 0; i < ms; i++) {
+		const size_t at = sent % 1024;
+
+		sent += (size_t)RTE_MAX(send(client, gets + at, size - at, MSG_NOSIGNAL), 0);
+		take_turns(1);
+	}
+	return sent;
+}
+
+static void a_pipeline_that_can_never_be_read_whole_is_closed(void)
+{
+	int client;
+
+	open_front(1);
+	client = connect_saying(&resp_dialect, "", 0);
+	CU_ASSERT(send_blindly(client, 9000) < ROOM_SIZE);
+	CU_ASSERT_FALSE(is_closed(client));
+	send_blindly(client, 2000);
+	CU_ASSERT_TRUE(is_closed(client));
+	close_front();
+}
+
+static void a_long_pipeline_borrows_the_memory_of_other_threads(void)
+{
+	int client;
+
+	open_front(1);
+	story->node.loan = (struct front_loan){ .size = 3 * (uint64_t)ROOM_SIZE, .is_taken = true };
+	client = connect_saying(&resp_dialect, "", 0);
+	CU_ASSERT(send_blindly(client, 1000) < ROOM_SIZE);
+	story->node.loan.is_taken = false; /* Another thread has given it back. */
+	CU_ASSERT(send_blindly(client, 1000) > 2 * (size_t)ROOM_SIZE);
+	front_connection_lose(front, front->open.oldest);
+	take_turns(100);
+	CU_ASSERT_FALSE(story->node.loan.is_taken);
+	close_front();
+}
+
+/* Returns whether a transaction succeeds that has twice as many bytes as the thread's budget. */
+static bool runs_long_transaction(void)
+{
+	const int client = connect_saying(&resp_dialect, "MULTI\n", 1);
+
+	for (uint32_t i = 0; i < 2 * ROOM_SIZE / LARGE; i++)
+		hears(client, set_large("own", LARGE), "+QUEUED\r\n", 50);
+	return hears(client, "EXEC\n", "+OK\r\n", 1000);
+}
+
+static void a_long_transaction_borrows_the_memory_of_other_threads(void)
+{
+	open_front(1);
+	CU_ASSERT_FALSE(runs_long_transaction());
+	story->node.loan.size = 3 * (uint64_t)ROOM_SIZE;
+	CU_ASSERT_TRUE(runs_long_transaction());
+	take_turns(10);
+	CU_ASSERT_FALSE(story->node.loan.is_taken);
+	CU_ASSERT_EQUAL(front->host.large_size_max, ROOM_SIZE);
+	close_front();
+}
+
 /* Clients that make progress hold all memory. */
 static void a_pause_in_a_short_transaction_is_not_blamed(void)
 {
@@ -458,6 +530,9 @@ int main(void)
 		UNIT_TEST(the_census_adds_up_the_connections_of_a_client),
 		UNIT_TEST(waiting_transactions_leave_room_for_a_small_one),
 		UNIT_TEST(walks_wait_apart_from_writes),
+		UNIT_TEST(a_pipeline_that_can_never_be_read_whole_is_closed),
+		UNIT_TEST(a_long_pipeline_borrows_the_memory_of_other_threads),
+		UNIT_TEST(a_long_transaction_borrows_the_memory_of_other_threads),
 		UNIT_TEST(long_pipelines_that_wait_leave_entries_to_others),
 		UNIT_TEST(stalled_pipelines_leave_a_share_to_the_next),
 		UNIT_TEST(without_stages_long_values_leave_room_for_shorter_ones),
