@@ -191,7 +191,7 @@ static int order(uint32_t *told, uint32_t partition, char *error)
 	return stage.result;
 }
 
-int migrator_import(struct migrator *migrator, uint32_t partition, char *error)
+int migrator_import_by_hand(struct migrator *migrator, uint32_t partition, char *error)
 {
 	(void)migrator;
 	return order(&stage.imported, partition, error);
