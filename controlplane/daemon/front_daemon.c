@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,6 +35,9 @@
 /* At the start no descriptor has a higher number. */
 #define DESCRIPTORS_COUNTED 4096u
 
+/* The heaps are trimmed at most so often, because that holds locks which the fronts need. */
+#define TRIM_MS 5000u
+
 struct bound_socket {
 	int fd;
 	struct option_door door;
@@ -50,6 +54,7 @@ struct front_daemon {
 	struct bound_socket sockets[OPTION_FRONT_DOORS * OPTION_LISTENERS_MAX];
 	struct refusal_log refusals[FRONT_DIALECTS][FRONT_REFUSAL_KINDS];
 	struct refusal_watch watch;
+	uint64_t trim_at_ms;
 	uint64_t watched[FRONT_DIALECTS][FRONT_REFUSAL_KINDS]
 			[WORKER_COUNT_MAX]; /* counts, by core */
 };
@@ -439,6 +444,18 @@ static bool is_ready_for_clients(const struct cluster *cluster)
 		cluster_sends_clients_away(cluster));
 }
 
+/* Each front has a heap of its own, which could keep the memory of a loan that it has given back. */
+static void trim_heaps(struct front_daemon *daemon)
+{
+	const uint64_t now_ms = world_now_ms(daemon->options.log->world);
+
+	if (now_ms < daemon->trim_at_ms ||
+	    !__atomic_exchange_n(&daemon->node->loan.was_returned, false, __ATOMIC_RELAXED))
+		return;
+	malloc_trim(0);
+	daemon->trim_at_ms = now_ms + TRIM_MS;
+}
+
 void front_daemon_look(struct front_daemon *daemon)
 {
 	if (!daemon)
@@ -447,6 +464,7 @@ void front_daemon_look(struct front_daemon *daemon)
 		log_refusals(daemon, dialect);
 		watch_refusals(daemon, dialect);
 	}
+	trim_heaps(daemon);
 	for (uint32_t i = 0; i < daemon->socket_count; i++) {
 		if (!daemon->sockets[i].is_listening &&
 		    is_ready_for_clients(daemon->options.cluster))

@@ -306,8 +306,12 @@ struct reclaim;
 struct front_loan {
 	/* Each of the borrower's budgets grows by so many bytes. With 0, nothing is lent. */
 	uint64_t size;
-	/* Access is atomic. */
+	/* Access to the following is atomic. */
 	bool is_taken;
+	/* Another thread has asked for it since the borrower last looked. */
+	bool is_wanted;
+	/* A thread has given it back since the heaps were last trimmed. */
+	bool was_returned;
 };
 
 /* What the fronts of a node share. */

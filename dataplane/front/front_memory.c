@@ -4,8 +4,6 @@
  *
  * It runs on the thread that serves the connection.
  */
-#include <malloc.h>
-
 #include "dataplane/front/front_waiter.h"
 
 #define SMALL_SIZE_MAX 16384u
@@ -22,15 +20,28 @@
 #define SURVEY_MS 50u
 #define SILENT_MS 200u
 
+/* Returns the bytes of all partly received commands and transactions, except those of the one
+ * session that may exceed their limit.
+ */
+static uint64_t unled_size(const struct front_pools *pools)
+{
+	return pools->memory.unfinished_size - pools->memory.led_size +
+	       pools->queues[FRONT_GROWTH].promised;
+}
+
 /* ---- the node's loan ---- */
 
 void front_memory_take_loan(struct front_host *host)
 {
 	struct front_loan *loan = host->pools.memory.loan;
 
-	if (!loan || loan->size == 0 || __atomic_load_n(&loan->is_taken, __ATOMIC_RELAXED) ||
-	    __atomic_exchange_n(&loan->is_taken, true, __ATOMIC_RELAXED))
+	if (!loan || loan->size == 0 || host->pools.memory.loan_size > 0)
 		return;
+	if (__atomic_exchange_n(&loan->is_taken, true, __ATOMIC_RELAXED)) {
+		__atomic_store_n(&loan->is_wanted, true, __ATOMIC_RELAXED);
+		return;
+	}
+	__atomic_store_n(&loan->is_wanted, false, __ATOMIC_RELAXED);
 	host->pools.memory.loan_size = loan->size;
 	host->large_size_max += loan->size;
 }
@@ -41,12 +52,12 @@ void front_memory_return_loan(struct front_host *host)
 	const uint64_t own_size = host->large_size_max - pools->memory.loan_size;
 
 	assert(pools->memory.loan_size > 0);
-	if (host->large_size + pools->promised + pools->wanted > own_size / 4)
+	if (host->large_size + pools->promised + pools->wanted > own_size ||
+	    unled_size(pools) > own_size / 2)
 		return;
 	host->large_size_max = own_size;
 	pools->memory.loan_size = 0;
-	/* Each thread has a heap of its own, which would keep the size of the loan. */
-	malloc_trim(0);
+	__atomic_store_n(&pools->memory.loan->was_returned, true, __ATOMIC_RELAXED);
 	__atomic_store_n(&pools->memory.loan->is_taken, false, __ATOMIC_RELAXED);
 }
 
@@ -118,15 +129,6 @@ static bool fits_reserve(const struct front_host *host, uint8_t kind, uint64_t s
 
 	return used == 0 ||
 	       used + size <= (is_long ? front_value_size_max(host) + MARGIN_SIZE : RESERVE_SIZE);
-}
-
-/* Returns the bytes of all partly received commands and transactions, except those of the one
- * session that may exceed their limit.
- */
-static uint64_t unled_size(const struct front_pools *pools)
-{
-	return pools->memory.unfinished_size - pools->memory.led_size +
-	       pools->queues[FRONT_GROWTH].promised;
 }
 
 static bool has_share(const struct front_host *host, uint8_t kind, uint64_t size, uint64_t ticket)

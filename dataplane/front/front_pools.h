@@ -223,9 +223,9 @@ bool front_memory_has(struct front_host *host, uint64_t size);
 uint64_t front_memory_limit(const struct front_host *host, enum front_stage stage);
 /* Whether 'size' bytes are within the limit of 'stage'. If not, this first tries to take the loan. */
 bool front_memory_reach(struct front_host *host, uint64_t size, enum front_stage stage);
-/* Takes the node's loan, unless a thread has it. */
+/* Takes the node's loan, or else notes that it is wanted. */
 void front_memory_take_loan(struct front_host *host);
-/* Gives this thread's loan back if its commands use at most a quarter of its own budget. */
+/* Gives this thread's loan back if its own budget is enough for its commands. */
 void front_memory_return_loan(struct front_host *host);
 
 /* ---- time ---- */

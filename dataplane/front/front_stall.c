@@ -19,7 +19,7 @@
 #define HASTY_STALLED_MS 200u
 #define HASTE_MS 3000u
 /* A client that only sends, and whose commands find no more room, is closed after so long. */
-#define DEADLOCK_MS 10000u
+#define DEADLOCK_MS 30000u
 /* A client makes progress when it has sent or read an eighth of the bytes that it holds, or
  * PROGRESS_SIZE_MAX.
  */
@@ -54,6 +54,11 @@ static uint64_t room_of(const struct connection *connection)
 	return connection->session.dialect->held_size(&connection->session);
 }
 
+static uint64_t all_bytes_of(const struct connection *connection)
+{
+	return room_of(connection) + held_size_of(connection);
+}
+
 static uint64_t slots_of(const struct connection *connection)
 {
 	return connection->session.slot_count;
@@ -82,8 +87,7 @@ static void note_progress(const struct front *front, struct connection *connecti
 	if (!waits_for_client(connection))
 		connection->progress_ms = front->core->now_ms;
 	else if (is_new || connection->moved_size >= PROGRESS_SIZE_MAX ||
-		 connection->moved_size >
-			 (room_of(connection) + held_size_of(connection)) / PROGRESS_SHARE)
+		 connection->moved_size > all_bytes_of(connection) / PROGRESS_SHARE)
 		connection->progress_ms = RTE_MAX(connection->progress_ms, connection->active_ms);
 	else
 		return;
@@ -176,10 +180,22 @@ static void end_deadlocks(struct front *front)
 	     connection = younger) {
 		younger = connection->younger;
 		if (wants_to_be_read_ahead(connection) && !is_kernel_sending(connection))
-			front_connection_kick(front, connection,
-					      "closed: it sent more commands than the node can "
-					      "hold, and read no replies");
+			front_connection_kick(
+				front, connection,
+				"closed: it read no replies, and its commands found no room");
 	}
+}
+
+/* Closes the stalled connections for which this thread keeps a loan that another one wants. */
+static void free_loan(struct front *front)
+{
+	const struct front_memory_pool *memory = &front->host.pools.memory;
+
+	if (memory->loan_size > 0 &&
+	    __atomic_exchange_n(&memory->loan->is_wanted, false, __ATOMIC_RELAXED))
+		relieve(front, (struct shortage){ all_bytes_of, front->held_size_max, 1,
+						  "closed: it held memory that other threads lack",
+						  NULL, NULL });
 }
 
 static void scan(struct front *front)
@@ -205,6 +221,7 @@ static void scan(struct front *front)
 					  "closed: it held open commands", NULL, NULL });
 	relieve(front, buffers);
 	host->pools.memory.refused = 0;
+	free_loan(front);
 	if (front->has_unread_pipelines) {
 		front_memory_take_loan(host);
 		end_deadlocks(front);
@@ -238,7 +255,7 @@ void front_stall_look(struct front *front)
 	free_datagrams(front);
 	if (front->core->now_ms >= front->scanned_ms + SCAN_MS &&
 	    (host->pools.wanted + host->pools.memory.refused + missing_slots(host) > 0 ||
-	     front->has_unread_pipelines))
+	     front->has_unread_pipelines || host->pools.memory.loan_size > 0))
 		scan(front);
 }
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The clients of one front share its memory, reply slots and time. */
+#include <netinet/in.h>
+
 #include "tests/unit/dataplane/front/front_clients.h"
 
 #define LOOP "EVAL \"while true do end\" "
@@ -147,7 +149,8 @@ static size_t send_blindly(int client, uint32_t ms)
 	for (uint32_t i = 0; i < ms; i++) {
 		const size_t at = sent % 1024;
 
-		sent += (size_t)RTE_MAX(send(client, gets + at, size - at, MSG_NOSIGNAL), 0);
+		sent += (size_t)RTE_MAX(
+			send(client, gets + at, size - at, MSG_NOSIGNAL | MSG_DONTWAIT), 0);
 		take_turns(1);
 	}
 	return sent;
@@ -159,10 +162,42 @@ static void a_pipeline_that_can_never_be_read_whole_is_closed(void)
 
 	open_front(1);
 	client = connect_saying(&resp_dialect, "", 0);
-	CU_ASSERT(send_blindly(client, 9000) < ROOM_SIZE);
+	CU_ASSERT(send_blindly(client, 29000) < ROOM_SIZE);
 	CU_ASSERT_FALSE(is_closed(client));
 	send_blindly(client, 2000);
 	CU_ASSERT_TRUE(is_closed(client));
+	close_front();
+}
+
+static int connect_by_tcp(void)
+{
+	struct sockaddr_in address = { .sin_family = AF_INET,
+				       .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+	const int listener = socket(AF_INET, SOCK_STREAM, 0),
+		  client = socket(AF_INET, SOCK_STREAM, 0);
+	socklen_t size = sizeof(address);
+
+	CU_ASSERT_FATAL(bind(listener, (struct sockaddr *)&address, size) == 0 &&
+			listen(listener, 1) == 0 &&
+			getsockname(listener, (struct sockaddr *)&address, &size) == 0 &&
+			connect(client, (struct sockaddr *)&address, size) == 0);
+	front_connection_open(front, &resp_dialect, accept4(listener, NULL, NULL, SOCK_NONBLOCK),
+			      NULL, EPOLL_CTL_ADD);
+	close(listener);
+	return clients[client_count++] = client;
+}
+
+/* The front's time leaps and the kernel's does not. So the kernel has sent lately, as it does to a
+ * slow reader, although the socket has not become writable.
+ */
+static void a_slow_reader_of_a_long_pipeline_stays(void)
+{
+	open_front(1);
+	send_blindly(connect_by_tcp(), 1000);
+	CU_ASSERT_TRUE(front->has_unread_pipelines);
+	unit_cluster_advance(&story->cluster, 40000);
+	take_turns(200);
+	CU_ASSERT_EQUAL(front->connection_count, 1);
 	close_front();
 }
 
@@ -178,6 +213,24 @@ static void a_long_pipeline_borrows_the_memory_of_other_threads(void)
 	CU_ASSERT(send_blindly(client, 1000) > 2 * (size_t)ROOM_SIZE);
 	front_connection_lose(front, front->open.oldest);
 	take_turns(100);
+	CU_ASSERT_FALSE(story->node.loan.is_taken);
+	close_front();
+}
+
+static void a_stalled_client_keeps_the_loan_only_until_it_is_wanted(void)
+{
+	int client;
+
+	open_front(1);
+	story->node.loan.size = 3 * (uint64_t)ROOM_SIZE;
+	client = connect_saying(&resp_dialect, "MULTI\n", 1);
+	for (uint32_t i = 0; i < 2 * ROOM_SIZE / LARGE; i++)
+		CU_ASSERT_TRUE(hears(client, set_large("own", LARGE), "+QUEUED\r\n", 50));
+	take_turns(3000);
+	CU_ASSERT_TRUE(story->node.loan.is_taken);
+	story->node.loan.is_wanted = true;
+	take_turns(200);
+	CU_ASSERT_TRUE(is_closed(client));
 	CU_ASSERT_FALSE(story->node.loan.is_taken);
 	close_front();
 }
@@ -531,6 +584,8 @@ int main(void)
 		UNIT_TEST(waiting_transactions_leave_room_for_a_small_one),
 		UNIT_TEST(walks_wait_apart_from_writes),
 		UNIT_TEST(a_pipeline_that_can_never_be_read_whole_is_closed),
+		UNIT_TEST(a_slow_reader_of_a_long_pipeline_stays),
+		UNIT_TEST(a_stalled_client_keeps_the_loan_only_until_it_is_wanted),
 		UNIT_TEST(a_long_pipeline_borrows_the_memory_of_other_threads),
 		UNIT_TEST(a_long_transaction_borrows_the_memory_of_other_threads),
 		UNIT_TEST(long_pipelines_that_wait_leave_entries_to_others),
