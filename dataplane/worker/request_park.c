@@ -34,6 +34,68 @@ static void keep(struct core_parking *parking, const struct parked_request *park
 	set_count(parking, parking->count + 1);
 }
 
+/* ---- the order of reads that reserve a key ---- */
+
+/* A read keeps its entry for its way back and its next stay. Another read that needs the same entry
+ * counts as new until then.
+ */
+#define WAITER_KEPT_MS (WIRE_RESERVATION_WAIT_MS + REQUEST_LOCAL_REPEAT_MS)
+
+static struct reservation_waiter *waiter_of(struct core *core, uint32_t options)
+{
+	return &core->reservations
+			.waiters[(options >> WIRE_OPTIONS_HOLDER_SHIFT) % RESERVATION_WAITERS];
+}
+
+/* Returns since when a read that reserves has been waiting, if it was put off before. Otherwise it
+ * returns UINT64_MAX.
+ */
+static uint64_t first_wait_ms(struct core *core, const struct parked_request *parked)
+{
+	const uint32_t options = request_options(&core_mail(parked->mbuf)->view);
+	const struct reservation_waiter *waiter = waiter_of(core, options);
+
+	return wire_options_reserve(options) && waiter->options == options ? waiter->since_ms
+									   : UINT64_MAX;
+}
+
+/* Remembers a request that gets RETRY instead of its reservation. */
+static void note_put_off(struct core *core, uint32_t options, uint64_t since_ms)
+{
+	struct reservation_waiter *waiter = waiter_of(core, options);
+
+	if (!wire_options_reserve(options))
+		return;
+	if (waiter->options != options && core->now_ms >= waiter->until_ms)
+		*waiter = (struct reservation_waiter){ .options = options, .since_ms = since_ms };
+	if (waiter->options == options)
+		waiter->until_ms = core->now_ms + WAITER_KEPT_MS;
+}
+
+/* Moves a read that was put off before from the list's end ahead of the reads that have waited less
+ * long for its slot. Otherwise chance would choose the next holder whenever the turns of all
+ * waiters take longer than one stay in the list.
+ */
+static void restore_turn(struct core *core)
+{
+	struct parked_request *const all = core->parking.requests;
+	uint32_t at = core->parking.count - 1;
+	const struct parked_request read = all[at];
+	const uint64_t since_ms = first_wait_ms(core, &read);
+
+	for (uint32_t i = at; since_ms != UINT64_MAX && i-- > 0;) {
+		if (all[i].cause.is_reservation && all[i].cause.index == read.cause.index &&
+		    wire_options_reserve(request_options(&core_mail(all[i].mbuf)->view)) &&
+		    first_wait_ms(core, &all[i]) > since_ms) {
+			all[at] = all[i];
+			all[i] = read;
+			at = i;
+		}
+	}
+}
+
+/* ---- parking ---- */
+
 bool request_park(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view,
 		  struct parked_cause cause)
 {
@@ -43,8 +105,10 @@ bool request_park(struct core *core, struct rte_mbuf *mbuf, const struct packet_
 	const struct parked_request parked = { mbuf, since_ms, cause };
 
 	/* A request waits for one reservation only, because several busy keys may never be free together. Half of the places stay for moves. */
-	if (cause.is_reservation && (parking->since_ms != 0 || parking->count >= parked_max / 2))
+	if (cause.is_reservation && (parking->since_ms != 0 || parking->count >= parked_max / 2)) {
+		note_put_off(core, request_options(view), since_ms);
 		return false;
+	}
 	if (parking->count == parked_max || is_over(core, &parked)) {
 		core_count(&core->counters, COUNT_PARKED_REFUSED);
 		return false;
@@ -56,6 +120,8 @@ bool request_park(struct core *core, struct rte_mbuf *mbuf, const struct packet_
 		core_mail(mbuf)->arrived = core_stamp(core->arrived_tsc);
 	}
 	keep(parking, &parked);
+	if (cause.is_reservation)
+		restore_turn(core);
 	return true;
 }
 

@@ -130,6 +130,29 @@ static void a_reservation_ends_by_its_time(void)
 	story_end(&story);
 }
 
+static void the_read_that_has_waited_longest_gets_the_key(void)
+{
+	const uint32_t third = wire_options_reserving(3, 0), fourth = wire_options_reserving(4, 0);
+
+	begin();
+	request('A', "k", FIRST);
+	request('B', "k", SECOND);
+	expect_after(1, "A+");
+	request('C', "k", third);
+	expect_after(WIRE_RESERVATION_WAIT_MS, "BwCw");
+	request('D', "k", fourth);
+	request('E', "k", third);
+	request('F', "K", 0);
+	request('G', "k", SECOND);
+	request('H', "k", FIRST | WIRE_OPTIONS_ENDS);
+	expect_after(0, "H+F+G+");
+	request('I', "k", SECOND | WIRE_OPTIONS_ENDS);
+	expect_after(0, "I+E+");
+	request('J', "k", third | WIRE_OPTIONS_ENDS);
+	expect_after(0, "J+D+");
+	story_end(&story);
+}
+
 static void a_write_that_comes_before_its_parts_keeps_the_key(void)
 {
 	begin();
@@ -221,6 +244,7 @@ int main(void)
 		UNIT_TEST(waiting_writes_run_between_two_holders),
 		UNIT_TEST(a_hand_over_parks_no_operation_of_another_partition),
 		UNIT_TEST(a_reservation_ends_by_its_time),
+		UNIT_TEST(the_read_that_has_waited_longest_gets_the_key),
 		UNIT_TEST(a_write_that_comes_before_its_parts_keeps_the_key),
 		UNIT_TEST(a_request_waits_for_one_key_only),
 		UNIT_TEST(a_request_of_several_batches_waits_too),
