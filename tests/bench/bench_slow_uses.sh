@@ -11,7 +11,21 @@
 
 test_slow_uses() {
 	PRODUCTION_PLAIN=1 PRODUCTION_DELAY_US=250 production_form
-	in_net hub env PYTHONPATH="$TOP/tests/integration" python3 "$TOP/tests/bench/slow_uses.py" 10.77.0.{1,2,3}:6379 || fail "slow_uses.py"
+	in_net hub env PYTHONPATH="$TOP/tests/integration" python3 "$TOP/tests/bench/slow_uses.py" 10.77.0.1:6379 || fail "slow_uses.py"
+}
+
+# busy_hash WORKERS
+busy_hash() {
+	PRODUCTION_PLAIN=1 PRODUCTION_DELAY_US=250 production_form --set data.workers="$1" --set node.memory_max=2G
+	in_net hub env PYTHONPATH="$TOP/tests/integration" python3 "$TOP/tests/bench/busy_hash.py" 10.77.0.{1,2,3}:6379 || fail "busy_hash.py"
+}
+
+test_busy_hash_with_one_worker() {
+	busy_hash 1
+}
+
+test_busy_hash_with_eight_workers() {
+	busy_hash 8
 }
 
 run_tests

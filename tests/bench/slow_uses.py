@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Times commands and pipelines for bench_slow_uses.sh. Usage: slow_uses.py HOST:PORT..., one for each node"""
+"""Times single commands and pipelines of one client for bench_slow_uses.sh. Usage: slow_uses.py HOST:PORT"""
 import statistics
 import sys
 import time
-from concurrent.futures import ThreadPoolExecutor
 
 from resp_link import Command, Link
 
@@ -37,29 +36,10 @@ def measure_pipeline(label: str, commands: list[Command]) -> None:
     print(f"{label}: {statistics.median(times) * 1000:.1f} ms")
 
 
-def measure_busy(label: str, command: Command) -> None:
-    """Lets 24 clients at the three nodes repeat the command for 5 s."""
-    def repeat(link: Link) -> list[float]:
-        times = []
-        while (began := time.perf_counter()) < end:
-            reply = link.ask(*command)
-            times.append(time.perf_counter() - began)
-            assert not reply.startswith(b"-"), reply
-        return times
-
-    links = [Link(address) for address in sys.argv[1:] * 8]
-    end = time.perf_counter() + 5
-    with ThreadPoolExecutor(len(links)) as pool:
-        times = [one for some in pool.map(repeat, links) for one in some]
-    print(f"{label}: mean {statistics.mean(times) * 1000:.0f} ms, longest {max(times) * 1000:.0f} ms")
-
-
 for fields, size in (10, 10), (1000, 10), (1000, 180):
     store([("HSET", key, *(word for field in range(fields) for word in (field, bytes(size)))) for key in KEYS])
     measure(f"HSET in {fields} fields of {size} bytes", [("HSET", key, 7, bytes(size)) for key in KEYS])
     measure(f"HGET in {fields} fields of {size} bytes", [("HGET", key, 7) for key in KEYS])
-store([("HSET", "busy", "n", 0, *(word for field in range(990) for word in (field, bytes(1000))))])
-measure_busy("HINCRBY by 24 clients in one hash of 1 MB", ("HINCRBY", "busy", "n", 1))
 for size in 100, 100_000:
     store([("SET", key, bytes(size)) for key in KEYS])
     measure(f"APPEND to {size} bytes", [("APPEND", key, "x") for key in KEYS])
