@@ -3,6 +3,7 @@
 #ifndef TESTS_SIMULATION_CLUSTER_SCENES_H
 #define TESTS_SIMULATION_CLUSTER_SCENES_H
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/cluster_check.h"
 #include "tests/simulation/scenes.h"
@@ -21,6 +22,16 @@
 static inline struct cluster *cluster_at(const struct sim *sim, uint32_t index)
 {
 	return sim->servers[index].node->cluster;
+}
+
+/* Lets the node announce the previous release's features. No leader then corrects shares. */
+static inline void pose_as_previous_release(struct sim *sim, uint32_t index)
+{
+	struct node old = *cluster_self(cluster_at(sim, index));
+
+	old.features &= ~(uint32_t)WIRE_FEATURE_EVEN_SHARES;
+	cluster_run(cluster_at(sim, index),
+		    &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &old });
 }
 
 /* 'node_count': there is none. */

@@ -413,11 +413,13 @@ static void lose_the_file_after_the_pass(void *context, struct sim *sim)
 	hold_snapshots(sim, 1, true);
 	hold_snapshots(sim, 2, true);
 	CU_ASSERT_FATAL(sim_run_for(sim, 20 * SECOND_US, is_passed_to_node_2));
-	sim_crash_node(sim, 1);
 	sim_crash_node(sim, 2);
 	sim_wipe(sim, 2);
+	sim_run_for(sim, 30 * SECOND_US, NULL); /* Another node takes its vote. */
+	sim_crash_node(sim, 1);
 	sim_restart_node(sim, 2);
 	sim_run_for(sim, 30 * SECOND_US, NULL);
+	CU_ASSERT(cluster_has_lease(sim->servers[2].node->cluster));
 	for (uint32_t i = 0; i < sim->node_count; i++)
 		CU_ASSERT(i == 1 || !sim_node_serves(sim->servers[i].node, 0));
 	sim_restart_node(sim, 1);

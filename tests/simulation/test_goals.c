@@ -356,13 +356,8 @@ SCENE(a_move_by_hand_stays_until_a_rebalance, FOUR_EACH)
 /* A member of the previous release does not tell the table of a move by hand. */
 SCENE(shares_are_not_corrected_beside_the_previous_release, FOUR_EACH)
 {
-	struct node old;
-
 	begin(sim);
-	old = *cluster_self(cluster_at(sim, 1));
-	old.features &= ~(uint32_t)WIRE_FEATURE_EVEN_SHARES;
-	cluster_run(cluster_at(sim, 1),
-		    &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &old });
+	pose_as_previous_release(sim, 1);
 	wait_s(sim, 2);
 	sim_node_rebalance(sim->servers[0].node, sim->now_us);
 	wait_s(sim, 2);

@@ -405,6 +405,7 @@ static void walks_wait_apart_from_writes(void)
 	crowd(&resp_dialect, 200, "KEYS *\n", 1);
 	CU_ASSERT(front->host.pools.wanted > 0);
 	CU_ASSERT_TRUE(is_served(set_large("own", 100000), "+OK\r\n", 50));
+	CU_ASSERT_TRUE(is_served(set_large("own", 200000), "+OK\r\n", 50));
 	close_front();
 }
 
