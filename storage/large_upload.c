@@ -278,6 +278,18 @@ static uint32_t count_open(struct large_uploads *uploads, const struct large_upl
 	return count;
 }
 
+/* Returns the size of one open upload whose sender has reserved its key, or 0. That upload counts
+ * against no other sender, or busy keys could keep all other large values out.
+ */
+static uint64_t reserved_size(const struct large_uploads *uploads)
+{
+	for (const struct upload *upload = uploads->all; upload < uploads->all + PLACES; upload++) {
+		if (upload->state == UPLOAD_OPEN && upload->has_reserved)
+			return upload->manifest.size;
+	}
+	return 0;
+}
+
 /* Makes room for the value of 'piece' if somebody seems to have given up; the partition of his upload may have moved. */
 static bool make_room(struct shard *shard, const struct key_ref *key,
 		      const struct large_upload_name *name, const struct large_piece *piece)
@@ -286,14 +298,14 @@ static bool make_room(struct shard *shard, const struct key_ref *key,
 	uint64_t bytes_max = shard->loan.is_open ? uploads->value_size_max : uploads->bytes_max;
 	struct upload *idlest = NULL;
 
-	if (piece->has_reserved)
-		bytes_max += uploads->value_size_max;
 	if (count_open(uploads, name, &idlest) >= LARGE_UPLOADS_PER_SENDER) {
 		if (shard->now_ms < idlest->touched_ms + GIVEN_UP_MS)
 			return false;
 		drop(shard, idlest, UPLOAD_FREE);
 	}
-	while (uploads->stats.bytes + piece->total > bytes_max) {
+	while (uploads->stats.bytes + piece->total >
+	       bytes_max +
+		       (piece->has_reserved ? uploads->value_size_max : reserved_size(uploads))) {
 		if (drop_blocked(shard, key, piece))
 			continue;
 		if (count_open(uploads, NULL, &idlest) == 0 ||

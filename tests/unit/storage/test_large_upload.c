@@ -149,6 +149,18 @@ static enum status begin_upload(struct fixture *fixture, uint64_t number, uint64
 				&piece);
 }
 
+static void the_upload_of_a_holder_keeps_no_other_sender_out(void)
+{
+	struct fixture fixture;
+
+	open_fixture(&fixture);
+	CU_ASSERT_EQUAL(begin_upload(&fixture, 1, 101, LARGE_FIXTURE_SIZE_MAX, true), STATUS_OK);
+	CU_ASSERT_EQUAL(begin_upload(&fixture, 2, 102, LARGE_FIXTURE_SIZE_MAX, false), STATUS_OK);
+	CU_ASSERT_EQUAL(begin_upload(&fixture, 3, 103, LARGE_FIXTURE_SIZE_MAX, false),
+			STATUS_RETRY);
+	fixture_close(&fixture);
+}
+
 /* Other senders have taken all bytes, or all places. */
 static void the_holder_of_a_key_may_exceed_the_limits_by_one_upload(void)
 {
@@ -291,6 +303,7 @@ int main(void)
 		UNIT_TEST(an_upload_without_an_end_is_dropped),
 		UNIT_TEST(late_pieces_of_a_value_leave_nothing),
 		UNIT_TEST(one_sender_has_few_uploads_at_a_time),
+		UNIT_TEST(the_upload_of_a_holder_keeps_no_other_sender_out),
 		UNIT_TEST(the_holder_of_a_key_may_exceed_the_limits_by_one_upload),
 		UNIT_TEST(a_new_epoch_ends_an_upload),
 		UNIT_TEST(a_frozen_partition_keeps_its_parts),
