@@ -20,6 +20,8 @@
 #define HASTE_MS 3000u
 /* A client that only sends, and whose commands find no more room, is closed after so long. */
 #define DEADLOCK_MS 30000u
+/* A silent client may keep the loan from other threads for so long. Their clients outlast that. */
+#define LOAN_SILENT_MS 10000u
 /* A client makes progress when it has sent or read an eighth of the bytes that it holds, or
  * PROGRESS_SIZE_MAX.
  */
@@ -161,14 +163,16 @@ static uint32_t missing_slots(const struct front_host *host)
 	return FRONT_SLOTS_RESERVE - RTE_MIN(host->free_count, FRONT_SLOTS_RESERVE);
 }
 
-/* A socket becomes writable only when much of its buffer is free, so a slow reader may seem idle. */
-static bool is_kernel_sending(const struct connection *connection)
+/* Whether the kernel has sent the client anything within so many milliseconds. A socket becomes
+ * writable only when much of its buffer is free, so a slow reader may seem idle.
+ */
+static bool is_kernel_sending(const struct connection *connection, uint32_t within_ms)
 {
 	struct tcp_info info;
 	socklen_t size = sizeof(info);
 
 	return getsockopt(connection->fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
-	       info.tcpi_last_data_sent < DEADLOCK_MS;
+	       info.tcpi_last_data_sent < within_ms;
 }
 
 /* Closes the clients that cannot finish sending their pipelines, and will not read before that. */
@@ -179,23 +183,33 @@ static void end_deadlocks(struct front *front)
 	for (; connection && connection->active_ms + DEADLOCK_MS <= front->core->now_ms;
 	     connection = younger) {
 		younger = connection->younger;
-		if (wants_to_be_read_ahead(connection) && !is_kernel_sending(connection))
+		if (wants_to_be_read_ahead(connection) &&
+		    !is_kernel_sending(connection, DEADLOCK_MS))
 			front_connection_kick(
 				front, connection,
 				"closed: it read no replies, and its commands found no room");
 	}
 }
 
-/* Closes the stalled connections for which this thread keeps a loan that another one wants. */
+/* Closes a client that has gone silent and alone keeps a loan here, if another thread wants that. */
 static void free_loan(struct front *front)
 {
 	const struct front_memory_pool *memory = &front->host.pools.memory;
+	struct connection *connection = front->open.oldest;
 
-	if (memory->loan_size > 0 &&
-	    __atomic_exchange_n(&memory->loan->is_wanted, false, __ATOMIC_RELAXED))
-		relieve(front, (struct shortage){ all_bytes_of, front->held_size_max, 1,
-						  "closed: it held memory that other threads lack",
-						  NULL, NULL });
+	if (memory->loan_size == 0 ||
+	    !__atomic_exchange_n(&memory->loan->is_wanted, false, __ATOMIC_RELAXED))
+		return;
+	for (; connection && connection->active_ms + LOAN_SILENT_MS <= front->core->now_ms;
+	     connection = connection->younger) {
+		if (all_bytes_of(connection) > front->held_size_max / 2 &&
+		    waits_for_client(connection) &&
+		    !is_kernel_sending(connection, LOAN_SILENT_MS)) {
+			front_connection_kick(front, connection,
+					      "closed: it held memory that other threads lack");
+			return;
+		}
+	}
 }
 
 static void scan(struct front *front)

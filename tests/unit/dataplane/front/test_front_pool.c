@@ -209,11 +209,15 @@ static void a_long_pipeline_borrows_the_memory_of_other_threads(void)
 	story->node.loan = (struct front_loan){ .size = 3 * (uint64_t)ROOM_SIZE, .is_taken = true };
 	client = connect_saying(&resp_dialect, "", 0);
 	CU_ASSERT(send_blindly(client, 1000) < ROOM_SIZE);
+	CU_ASSERT_TRUE(story->node.loan.is_wanted);
 	story->node.loan.is_taken = false; /* Another thread has given it back. */
 	CU_ASSERT(send_blindly(client, 1000) > 2 * (size_t)ROOM_SIZE);
+	story->node.loan.is_wanted = true;
+	send_blindly(client, 2000);
+	CU_ASSERT_FALSE(is_closed(client));
 	front_connection_lose(front, front->open.oldest);
 	take_turns(100);
-	CU_ASSERT_FALSE(story->node.loan.is_taken);
+	CU_ASSERT(story->node.loan.was_returned && !story->node.loan.is_taken);
 	close_front();
 }
 
@@ -226,7 +230,7 @@ static void a_stalled_client_keeps_the_loan_only_until_it_is_wanted(void)
 	client = connect_saying(&resp_dialect, "MULTI\n", 1);
 	for (uint32_t i = 0; i < 2 * ROOM_SIZE / LARGE; i++)
 		CU_ASSERT_TRUE(hears(client, set_large("own", LARGE), "+QUEUED\r\n", 50));
-	take_turns(3000);
+	take_turns(11000);
 	CU_ASSERT_TRUE(story->node.loan.is_taken);
 	story->node.loan.is_wanted = true;
 	take_turns(200);
