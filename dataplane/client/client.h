@@ -164,6 +164,8 @@ void client_complete(struct godwit *client, struct client_operation *operation,
 /* The same with nothing but a status. */
 void client_complete_status(struct godwit *client, struct client_operation *operation,
 			    enum godwit_status status);
+/* The same with GODWIT_UNKNOWN if the operation may have changed its item, and otherwise with GODWIT_CLOSED. */
+void client_cancel(struct godwit *client, struct client_operation *operation);
 /* Settles that 'operation' ends with 'status'; the next client_process() completes it. */
 void client_complete_later(struct godwit *client, struct client_operation *operation,
 			   enum godwit_status status);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Implements godwit_enqueue() and godwit_collect() with a callback of the library's own. */
+/* Implements godwit_enqueue(), godwit_collect() and godwit_cancel_tags() with a callback of the library's own. */
 #include "dataplane/client/client_collect.h"
 
 #include <stdlib.h>
@@ -125,4 +125,35 @@ size_t godwit_collect(struct godwit *client, struct godwit_completion *completio
 		completions[count++] = kept->completion;
 	}
 	return count;
+}
+
+static int compare_tags(const void *a, const void *b)
+{
+	const uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
+
+	return (left > right) - (left < right);
+}
+
+/* Ending an operation frees the parts of its value, which follow it in the list. So the search goes on after the last enqueued
+ * operation that stays, which no other operation's end can free.
+ */
+void godwit_cancel_tags(struct godwit *client, const uint64_t *tags, size_t count)
+{
+	struct client_operation *operation = TAILQ_FIRST(&client->live), *staying = NULL;
+	size_t left = tags && !client->is_in_callback ? count : 0;
+
+	while (operation && left > 0) {
+		const struct client_kept *kept =
+			operation->callback == keep ? operation->context : NULL;
+
+		if (kept &&
+		    bsearch(&kept->completion.tag, tags, count, sizeof(*tags), compare_tags)) {
+			client_cancel(client, operation);
+			left--;
+			operation = staying ? staying : TAILQ_FIRST(&client->live);
+		} else {
+			staying = kept ? operation : staying;
+			operation = TAILQ_NEXT(operation, live_link);
+		}
+	}
 }

@@ -515,6 +515,12 @@ GODWIT_API size_t godwit_enqueue_gets(struct godwit *client, const struct godwit
 GODWIT_API size_t godwit_collect(struct godwit *client, struct godwit_completion *completions,
 				 size_t room);
 
+/* Does what godwit_cancel() does, but only for the enqueued operations with these tags, which are in ascending order. A tag whose
+ * operation has ended already is ignored. No two pending operations may have the same one of these tags. The call may look at every
+ * pending operation, so pass many tags at once.
+ */
+GODWIT_API void godwit_cancel_tags(struct godwit *client, const uint64_t *tags, size_t count);
+
 /* ---- the cluster ---- */
 
 /* Returns whether a node of another cluster has answered within the last timeout_ms, which may be the cause of a GODWIT_NO_SERVER or a

@@ -94,6 +94,35 @@ static void cancelling_tells_which_writes_were_sent(void)
 	fake_server_destroy(fake);
 }
 
+static void cancelling_by_tag_leaves_the_others_alone(void)
+{
+	static const struct godwit_operation operations[] = {
+		{ .opcode = GODWIT_OP_DELETE, .key = "x", .key_size = 1 },
+		{ .opcode = GODWIT_OP_GET, .key = "a", .key_size = 1 },
+		{ .opcode = GODWIT_OP_DELETE, .key = "e", .key_size = 1 },
+		{ .opcode = GODWIT_OP_GET, .key = "e", .key_size = 1 },
+	};
+	struct fake_server *fake = open_with(0);
+	struct godwit_completion done[2];
+
+	fake->lose = 1;
+	CU_ASSERT_EQUAL(godwit_enqueue(fake->client, operations, 2, 10, NULL), 2);
+	godwit_flush(fake->client);
+	CU_ASSERT_EQUAL(godwit_enqueue(fake->client, operations + 2, 2, 2, NULL), 2);
+	godwit_cancel_tags(fake->client, (const uint64_t[]){ 2, 7, 10 }, 3);
+	CU_ASSERT_EQUAL(godwit_pending(fake->client), 2);
+	CU_ASSERT_EQUAL_FATAL(godwit_collect(fake->client, done, 2), 2);
+	CU_ASSERT(done[0].tag == 10 && done[0].result.status == GODWIT_UNKNOWN);
+	CU_ASSERT(done[1].tag == 2 && done[1].result.status == GODWIT_CLOSED);
+	for (uint32_t i = 0; i < 2; i++) {
+		while (godwit_collect(fake->client, done, 1) == 0)
+			client_wait(fake->client, CLIENT_FOREVER);
+		CU_ASSERT_EQUAL(done[0].result.status, GODWIT_OK);
+	}
+	CU_ASSERT_EQUAL(godwit_exists(fake->client, "e", 1, NULL), GODWIT_OK);
+	fake_server_destroy(fake);
+}
+
 static bool swallow_parts(struct fake_server *fake, struct fake_port *port,
 			  const struct wire_header *header, const uint8_t *bytes, size_t size)
 {
@@ -126,6 +155,33 @@ static void cancelling_does_not_call_an_executed_write_unsent(void)
 	fake_server_destroy(fake);
 }
 
+/* The parts of a value stand between the operations, and are freed with theirs. */
+static void cancelling_by_tag_passes_the_parts_of_large_values(void)
+{
+	static const struct godwit_operation touch = { .opcode = GODWIT_OP_GET_AND_TOUCH,
+						       .key = "a",
+						       .key_size = 1 };
+	struct fake_server *fake = open_with(0);
+	struct godwit *client = fake->client;
+	struct client_operation *reads[3];
+	struct godwit_completion done[3];
+
+	fake->intercept = swallow_parts;
+	for (uint32_t i = 0; i < 3; i++) {
+		CU_ASSERT_EQUAL_FATAL(godwit_enqueue(client, &touch, 1, i, NULL), 1);
+		reads[i] = TAILQ_LAST(&client->live, client_operation_list);
+		client_transfer_touch_first(reads[i]);
+	}
+	while (fake->intercepted == 0 && godwit_pending(client))
+		client_wait(client, CLIENT_FOREVER);
+	CU_ASSERT_FATAL(TAILQ_NEXT(reads[0], live_link)->part_of != NULL);
+	godwit_cancel_tags(client, (const uint64_t[]){ 0, 2 }, 2);
+	CU_ASSERT(godwit_pending(client) == 1 && TAILQ_FIRST(&client->live) == reads[1]);
+	CU_ASSERT_EQUAL_FATAL(godwit_collect(client, done, 3), 2);
+	CU_ASSERT(done[0].tag == 0 && done[1].tag == 2);
+	fake_server_destroy(fake);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -133,7 +189,9 @@ int main(void)
 		UNIT_TEST(the_first_refusal_ends_a_batch),
 		UNIT_TEST(results_count_as_pending_until_they_are_collected),
 		UNIT_TEST(cancelling_tells_which_writes_were_sent),
+		UNIT_TEST(cancelling_by_tag_leaves_the_others_alone),
 		UNIT_TEST(cancelling_does_not_call_an_executed_write_unsent),
+		UNIT_TEST(cancelling_by_tag_passes_the_parts_of_large_values),
 		{ NULL, NULL },
 	};
 
