@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: BSD-3-Clause
+
+// This file has the calls with many operations.
+
+package godwit
+
+import (
+	"context"
+	"time"
+)
+
+// A part of a batch ends with the value that brings it to this many bytes.
+const partBytes = 8 << 20
+
+// Batch executes operations of any kind, and returns a result for each, in the same order. A batch
+// is not atomic, and its operations may be executed in any order. If some fail, the others are
+// still executed, and the error is a *BatchError. ErrNotFound, ErrExists and ErrVersionMismatch are
+// no failures here, and appear only in the results.
+//
+// A long batch is sent in parts of 4,096 operations, and Options.Timeout applies to each part. Give
+// the context a deadline to limit the whole call.
+func (c *Client) Batch(ctx context.Context, ops []Op) ([]Result, error) {
+	results := make([]Result, len(ops))
+	for start := 0; start < len(ops); {
+		end := start + c.partSize(ops[start:])
+		part := calls.Get().(*call)
+		part.ops, part.results = ops[start:end], results[start:end]
+		c.run(ctx, part)
+		part.release()
+		start = end
+	}
+	var failed []*Error
+	for i := range results {
+		if err, isFailure := results[i].Err.(*Error); isFailure {
+			failed = append(failed, err)
+		}
+	}
+	if failed != nil {
+		return results, &BatchError{Failures: failed, Total: len(ops)}
+	}
+	return results, nil
+}
+
+// partSize returns how many operations are sent next. Later ones would use up their timeout in the
+// queue, and the library would hold copies of all their values.
+func (c *Client) partSize(ops []Op) int {
+	limit := maxCallSize
+	if c != nil && c.cluster != nil && c.cluster.options.MaxPending < limit {
+		limit = c.cluster.options.MaxPending
+	}
+	count := 0
+	for bytes := 0; count < len(ops) && count < limit && bytes < partBytes; count++ {
+		bytes += len(ops[count].Value)
+	}
+	return count
+}
+
+func opsOf(kind Kind, keys []string) []Op {
+	ops := make([]Op, len(keys))
+	for i, key := range keys {
+		ops[i] = Op{Kind: kind, Key: key}
+	}
+	return ops
+}
+
+// GetMany returns the values of those keys that are present. With a *BatchError, it returns those
+// that it could read.
+func (c *Client) GetMany(ctx context.Context, keys []string) (map[string][]byte, error) {
+	results, err := c.Batch(ctx, opsOf(OpGet, keys))
+	values := make(map[string][]byte, len(keys))
+	for i := range results {
+		if results[i].Err == nil {
+			values[keys[i]] = results[i].Value
+		}
+	}
+	return values, err
+}
+
+// SetMany stores a value for each key, as one Batch.
+func (c *Client) SetMany(ctx context.Context, values map[string][]byte, ttl time.Duration) error {
+	ops := make([]Op, 0, len(values))
+	for key, value := range values {
+		ops = append(ops, Op{Kind: OpSet, Key: key, Value: value, TTL: ttl})
+	}
+	_, err := c.Batch(ctx, ops)
+	return err
+}
+
+// DeleteMany deletes the keys as one Batch, and returns how many it has deleted for certain.
+func (c *Client) DeleteMany(ctx context.Context, keys []string) (deleted int, err error) {
+	results, err := c.Batch(ctx, opsOf(OpDelete, keys))
+	for i := range results {
+		if results[i].Err == nil {
+			deleted++
+		}
+	}
+	return deleted, err
+}

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: BSD-3-Clause
+
+// This file opens and closes a client, admits calls, and spreads them over its handles.
+
+package godwit
+
+// #include <godwit.h>
+import "C"
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+)
+
+// Client is a client of one cluster. Any number of goroutines may use it at once. Open makes one.
+type Client struct {
+	cluster *cluster
+	handles []*handle
+	// This counts the operations whose callers have not returned yet.
+	pending atomic.Int64
+	// Callers that find all handles locked take turns by this number.
+	turn atomic.Uint32
+	// This has an element for each running call that blocks in the library.
+	blocked   chan struct{}
+	closed    chan struct{}
+	closeOnce sync.Once
+}
+
+// Open connects to a cluster. servers names one to 16 of its nodes as HOST[:PORT], separated by
+// commas. They only serve to find the cluster. options may be nil. The context applies only to
+// Open itself.
+//
+// Host names are resolved again if no node answers. While a DNS server is silent, that can delay
+// calls by about a second beyond their deadlines. Addresses and names in /etc/hosts never do.
+func Open(ctx context.Context, servers string, options *Options) (*Client, error) {
+	var all Options
+	if options != nil {
+		all = *options
+	}
+	if all.Login != nil {
+		login := *all.Login
+		all.Login = &login
+	}
+	if err := all.complete(servers); err != nil {
+		return nil, err
+	}
+	if err := checkContext(ctx, "open", ""); err != nil {
+		return nil, err
+	}
+
+	// The library's wait cannot be interrupted, so a client that comes too late closes itself.
+	var client *Client
+	opened := make(chan error)
+	go func() {
+		var err error
+		client, err = connect(servers, all)
+		select {
+		case opened <- err:
+		case <-ctx.Done():
+			client.Close()
+		}
+	}()
+	select {
+	case err := <-opened:
+		return client, err
+	case <-ctx.Done():
+		return nil, interrupted("open", "", ctx.Err(), false)
+	}
+}
+
+func connect(servers string, options Options) (*Client, error) {
+	record, err := createCluster(servers, options)
+	if err != nil {
+		return nil, err
+	}
+	c := &Client{cluster: record, blocked: make(chan struct{}, maxBlocked), closed: make(chan struct{})}
+	for len(c.handles) < options.Handles {
+		wait := options.ConnectTimeout
+		if options.NoWait || len(c.handles) > 0 {
+			wait = 0
+		}
+		native, err := record.open("open", wait)
+		if err != nil {
+			c.Close()
+			return nil, err
+		}
+		h, err := startHandle(record, native)
+		if err != nil {
+			c.Close()
+			return nil, systemFailure("open", err)
+		}
+		c.handles = append(c.handles, h)
+	}
+	return c, nil
+}
+
+// Close ends all calls with ErrClosed, which for a write that was sent also matches
+// ErrOutcomeUnknown. It waits until the client's goroutines have ended. That is at once, unless
+// a Ping or a RemoveAll still awaits its answer. Close always returns nil, and may be repeated.
+func (c *Client) Close() error {
+	if c == nil || c.cluster == nil {
+		return nil
+	}
+	c.closeOnce.Do(func() {
+		close(c.closed)
+		for _, h := range c.handles {
+			h.close()
+		}
+		for i := 0; i < maxBlocked; i++ {
+			c.blocked <- struct{}{}
+		}
+		c.cluster.release()
+	})
+	return nil
+}
+
+func checkContext(ctx context.Context, name, key string) error {
+	if ctx == nil {
+		return invalid(name, key, "the context is nil; pass context.Background()")
+	}
+	if err := ctx.Err(); err != nil {
+		return interrupted(name, key, err, false)
+	}
+	return nil
+}
+
+// checkCall returns why a call cannot begin, or nil.
+func (c *Client) checkCall(ctx context.Context, name, key string) error {
+	if c == nil || c.cluster == nil {
+		return invalid(name, key, "the client was not made by Open")
+	}
+	return checkContext(ctx, name, key)
+}
+
+// Do executes one operation. It offers what the other methods leave out, such as client flags and
+// KeepTTL. The error is the result's Err.
+func (c *Client) Do(ctx context.Context, op Op) (Result, error) {
+	one := calls.Get().(*call)
+	defer one.release()
+	one.op[0] = op
+	one.ops, one.results = one.op[:], one.result[:]
+	c.run(ctx, one)
+	return one.result[0], one.result[0].Err
+}
+
+// run fills in all results of a call.
+func (c *Client) run(ctx context.Context, wanted *call) {
+	count := int64(0)
+	for i := range wanted.ops {
+		op, err := &wanted.ops[i], &wanted.results[i].Err
+		if *err = op.check(); *err == nil {
+			*err = c.checkCall(ctx, op.Kind.String(), op.Key)
+		}
+		if *err == nil {
+			count++
+		}
+	}
+	if count == 0 {
+		return
+	}
+	if others, isAdmitted := c.admit(count); isAdmitted {
+		defer c.pending.Add(-count)
+		c.lockHandle().run(ctx, wanted, others == 0)
+		return
+	}
+	for i := range wanted.ops {
+		if op := &wanted.ops[i]; wanted.results[i].Err == nil {
+			wanted.results[i].Err = failure(op.Kind.String(), op.Key, C.GODWIT_BUSY, "")
+		}
+	}
+}
+
+// admit counts operations as pending if the limit allows it, and returns how many others are.
+func (c *Client) admit(count int64) (others int64, isAdmitted bool) {
+	for {
+		others = c.pending.Load()
+		if others+count > int64(c.cluster.options.MaxPending) {
+			return others, false
+		}
+		if c.pending.CompareAndSwap(others, others+count) {
+			return others, true
+		}
+	}
+}
+
+// lockHandle locks the first handle that is free. A light load thus stays on one handle, where its
+// calls share datagrams, and only a load that keeps one CPU busy spreads to the others.
+func (c *Client) lockHandle() *handle {
+	for _, h := range c.handles {
+		if h.lock.TryLock() {
+			return h
+		}
+	}
+	h := c.handles[c.turn.Add(1)%uint32(len(c.handles))]
+	h.lock.Lock()
+	return h
+}

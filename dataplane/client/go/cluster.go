@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: BSD-3-Clause
+
+// This file has the options, and the library's record of the cluster. All handles of a client are
+// opened from that record, and share its list of nodes and its login.
+
+package godwit
+
+/*
+#cgo pkg-config: godwit-tls
+#include <godwit_tls.h>
+#include <stdlib.h>
+*/
+import "C"
+
+import (
+	"net/netip"
+	"runtime"
+	"strings"
+	"time"
+	"unsafe"
+)
+
+const (
+	// MaxTimeout is the limit of Options.Timeout and Options.ConnectTimeout.
+	MaxTimeout = C.GODWIT_TIMEOUT_MS_MAX * time.Millisecond
+
+	cpusPerHandle     = 4
+	maxDefaultHandles = 16
+	maxHandles        = 256
+	maxMaxPending     = 1 << 30
+)
+
+// Options adjust a Client. A field that is zero takes its default.
+type Options struct {
+	// Login says who the client is. Without it, the client sends in clear.
+	Login *Login
+
+	// Timeout is the time after which an operation fails, even if its context allows more. The
+	// default is 1 s, and 8 s outlast a failover. In an overload, the client uses it to decide
+	// what is still worth sending, so keep it no longer than the usual deadline of your contexts.
+	Timeout time.Duration
+
+	// ConnectTimeout is how long Open waits for a node. The default is 3 s.
+	ConnectTimeout time.Duration
+
+	// NoWait lets Open succeed while the cluster is down. Operations then wait for the first node.
+	NoWait bool
+
+	// MaxPending limits the operations that wait for their results. Further ones fail at once
+	// with ErrBusy. The client keeps a copy of each one's value. The default is 65,536.
+	MaxPending int
+
+	// Handles is the number of sockets, and so of the CPUs that can work for the client at once.
+	// The default is one for every four of GOMAXPROCS, and at most 16.
+	Handles int
+
+	// LocalAddr is the address to send from. By default the kernel chooses it.
+	LocalAddr netip.Addr
+}
+
+// Login identifies a user by a secret or by a certificate. A client with a login encrypts all
+// requests, never falls back to clear text, and renews its ticket by itself.
+type Login struct {
+	// Admin is the admin.tls_listen of one or more nodes, as HOST:PORT, separated by commas.
+	Admin string
+	// CAFile has the CAs to trust. The default is those of the system.
+	CAFile string
+	// Secret is the user's secret. A newline at its end is ignored.
+	Secret string
+	// CertFile has a certificate with the user's name, and its key unless that is in KeyFile.
+	CertFile, KeyFile string
+	// Lifetime is how long each ticket is valid, from 1 s to the default of 1 h.
+	Lifetime time.Duration
+}
+
+// complete checks the options, and fills in the defaults.
+func (o *Options) complete(servers string) error {
+	texts, lifetime := servers, time.Duration(0)
+	if l := o.Login; l != nil {
+		texts, lifetime = texts+l.Admin+l.CAFile+l.Secret+l.CertFile+l.KeyFile, l.Lifetime
+	}
+	switch {
+	case strings.ContainsRune(texts, 0):
+		return invalid("open", "", "the servers or a field of Login contain a NUL byte")
+	case lifetime != 0 && (lifetime < time.Second || lifetime > time.Hour):
+		return invalid("open", "", "Lifetime is 1s to 1h, not %v", lifetime)
+	case o.Timeout != 0 && (o.Timeout < time.Millisecond || o.Timeout > MaxTimeout):
+		return invalid("open", "", "Timeout is 1ms to %v, not %v", MaxTimeout, o.Timeout)
+	case o.ConnectTimeout != 0 && (o.ConnectTimeout < time.Millisecond || o.ConnectTimeout > MaxTimeout):
+		return invalid("open", "", "ConnectTimeout is 1ms to %v, not %v", MaxTimeout, o.ConnectTimeout)
+	case o.MaxPending < 0 || o.MaxPending > maxMaxPending:
+		return invalid("open", "", "MaxPending is 1 to %d, not %d", maxMaxPending, o.MaxPending)
+	case o.Handles < 0 || o.Handles > maxHandles:
+		return invalid("open", "", "Handles is 1 to %d, not %d", maxHandles, o.Handles)
+	}
+	handles := (runtime.GOMAXPROCS(0) + cpusPerHandle - 1) / cpusPerHandle
+	if handles > maxDefaultHandles {
+		handles = maxDefaultHandles
+	}
+	setDefault(&o.Handles, handles)
+	setDefault(&o.Timeout, time.Second)
+	setDefault(&o.ConnectTimeout, 3*time.Second)
+	setDefault(&o.MaxPending, 65536)
+	return nil
+}
+
+func setDefault[T int | time.Duration](field *T, value T) {
+	if *field == 0 {
+		*field = value
+	}
+}
+
+// cStrings makes strings for C, and frees them together.
+type cStrings []*C.char
+
+// add returns nil for an empty text, which the library reads as not given.
+func (s *cStrings) add(text string) *C.char {
+	if text == "" {
+		return nil
+	}
+	*s = append(*s, C.CString(text))
+	return (*s)[len(*s)-1]
+}
+
+func (s *cStrings) free() {
+	for _, text := range *s {
+		C.free(unsafe.Pointer(text))
+	}
+}
+
+// Any goroutine may use a cluster until it is released.
+type cluster struct {
+	options  Options
+	native   *C.struct_godwit_cluster
+	security *C.struct_godwit_security
+}
+
+// createCluster sends nothing, but can block while it reads files and resolves names.
+func createCluster(servers string, options Options) (*cluster, error) {
+	var texts cStrings
+	defer texts.free()
+	var security *C.struct_godwit_security
+	if l := options.Login; l != nil {
+		login := C.struct_godwit_login{struct_size: C.sizeof_struct_godwit_login, admin: texts.add(l.Admin),
+			ca_file: texts.add(l.CAFile), secret: texts.add(l.Secret), cert_file: texts.add(l.CertFile),
+			key_file: texts.add(l.KeyFile), lifetime_s: C.uint32_t(l.Lifetime / time.Second)}
+		if code := C.godwit_tls_create(&security, &login); code != C.GODWIT_OK {
+			defer C.godwit_tls_destroy(security)
+			return nil, failure("open", "", code, "Login: "+C.GoString(C.godwit_tls_error(security)))
+		}
+	}
+	var native *C.struct_godwit_cluster
+	if code := C.godwit_cluster_create(&native, texts.add(servers), security); code != C.GODWIT_OK {
+		C.godwit_tls_destroy(security)
+		return nil, failure("open", "", code, "")
+	}
+	return &cluster{options, native, security}, nil
+}
+
+// release follows the closing of all handles.
+func (c *cluster) release() {
+	C.godwit_cluster_release(c.native)
+	C.godwit_tls_destroy(c.security)
+}
+
+// open returns a new handle of the library. It blocks until a node has sent the partition map, but
+// at most for wait, which may be 0. name is that of the call, for an error.
+func (c *cluster) open(name string, wait time.Duration) (*C.struct_godwit, error) {
+	var texts cStrings
+	defer texts.free()
+	options := C.struct_godwit_options{struct_size: C.sizeof_struct_godwit_options,
+		timeout_ms: C.uint32_t(milliseconds(c.options.Timeout)), connect_timeout_ms: C.uint32_t(milliseconds(wait)),
+		pending_max: C.uint32_t(c.options.MaxPending), no_wait: wait == 0}
+	if c.options.LocalAddr.IsValid() {
+		options.local_address = texts.add(c.options.LocalAddr.Unmap().String())
+	}
+	var native *C.struct_godwit
+	code, errno := C.godwit_cluster_open(&native, c.native, &options)
+	switch {
+	case code == C.GODWIT_OK:
+		return native, nil
+	case code == C.GODWIT_SYSTEM_ERROR && errno != nil:
+		return nil, systemFailure(name, errno)
+	}
+	return nil, failure(name, "", code, c.reason(nil, code))
+}
+
+func systemFailure(name string, cause error) error {
+	err := failure(name, "", C.GODWIT_SYSTEM_ERROR, join(cause.Error(), failures[C.GODWIT_SYSTEM_ERROR].advice))
+	err.cause = cause
+	return err
+}
+
+// reason says why no node has served a call, if a failed login or a node of another cluster may be
+// the cause. Otherwise it returns "". native is the call's handle, or nil.
+func (c *cluster) reason(native *C.struct_godwit, code status) string {
+	if code != C.GODWIT_DENIED && code != C.GODWIT_NO_SERVER && code != C.GODWIT_TIMEOUT && code != C.GODWIT_CLOSED {
+		return ""
+	}
+	var text [512]C.char
+	if native != nil && code != C.GODWIT_DENIED && C.godwit_stranger(native, &text[0], C.size_t(len(text))) {
+		return "the node at " + C.GoString(&text[0]) + " belongs to another cluster, and is ignored"
+	}
+	if C.godwit_tls_copy_error(c.security, &text[0], C.size_t(len(text))); text[0] != 0 {
+		return "the login has failed: " + C.GoString(&text[0])
+	}
+	return ""
+}

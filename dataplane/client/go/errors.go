@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: BSD-3-Clause
+
+// This file defines the errors, and says which of them each status of libgodwit is.
+
+package godwit
+
+// #include <godwit.h>
+import "C"
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// These errors say that the item is not as the operation needs it. They are ordinary answers, and
+// are returned as they are.
+var (
+	ErrNotFound        = errors.New("godwit: key not found")
+	ErrExists          = errors.New("godwit: key exists already")
+	ErrVersionMismatch = errors.New("godwit: the item has another version")
+)
+
+// These errors say why a call has failed. They come wrapped in an *Error, so use errors.Is.
+var (
+	// ErrOutcomeUnknown means that a write was sent, and no answer has come. It may have been
+	// executed, or may still be executed by a request that is under way.
+	ErrOutcomeUnknown = errors.New("outcome unknown")
+	// ErrUnavailable means that the cluster has not served the operation within Options.Timeout,
+	// or that the client could not take it. It is safe to repeat the operation.
+	ErrUnavailable = errors.New("unavailable")
+	// ErrTooFewCopies means that fewer copies of the key are in step than cluster.copies_min
+	// demands for a write. The error also matches ErrUnavailable.
+	ErrTooFewCopies = fmt.Errorf("too few copies: %w", ErrUnavailable)
+	// ErrBusy means that Options.MaxPending operations are waiting already. The error also
+	// matches ErrUnavailable.
+	ErrBusy = fmt.Errorf("busy: %w", ErrUnavailable)
+	// ErrDenied means that the login was refused, or that the user lacks the right or the key.
+	ErrDenied = errors.New("access denied")
+	// ErrNoSpace means that the node's memory is full.
+	ErrNoSpace = errors.New("no space")
+	// ErrTooLarge means that the value is too large, or would become so.
+	ErrTooLarge = errors.New("value too large")
+	// ErrNotANumber means that a counter's value is no decimal number, or that the sum overflows.
+	ErrNotANumber = errors.New("not a number")
+	// ErrUnsupported means that a node's release does not know the operation or the protocol.
+	ErrUnsupported = errors.New("unsupported")
+	// ErrInvalid means that an argument or an option is wrong.
+	ErrInvalid = errors.New("invalid argument")
+	// ErrClosed means that the client was closed before or during the call.
+	ErrClosed = errors.New("the client is closed")
+)
+
+// Error describes a call that has failed. It matches one of the errors above. If the call was
+// interrupted, it also matches ErrClosed or the context's error.
+type Error struct {
+	Op  string // Op names the operation, such as "set".
+	Key string // Key is empty for a call that has none.
+
+	text  string
+	kind  error
+	cause error
+}
+
+// Error says what has failed, and what can be done about it.
+func (e *Error) Error() string {
+	if e.Key == "" {
+		return fmt.Sprintf("godwit: %s: %s", e.Op, e.text)
+	}
+	return fmt.Sprintf("godwit: %s %.*q: %s", e.Op, MaxKeySize, e.Key, e.text)
+}
+
+// Is reports whether the failure is of the kind that target stands for.
+func (e *Error) Is(target error) bool { return errors.Is(e.kind, target) }
+
+// Unwrap returns what has interrupted the call, or the system's error, or nil.
+func (e *Error) Unwrap() error { return e.cause }
+
+// BatchError lists the operations of a batch that have failed. The others were executed or got an
+// ordinary answer. It matches every error that one of its failures matches.
+type BatchError struct {
+	Failures []*Error
+	Total    int // Total counts all operations of the batch.
+}
+
+// Error counts the failures, and quotes one. It prefers one whose outcome is unknown.
+func (e *BatchError) Error() string {
+	example := ""
+	for _, failure := range e.Failures {
+		isUnknown := failure.Is(ErrOutcomeUnknown)
+		if isUnknown || example == "" {
+			example = strings.TrimPrefix(failure.Error(), "godwit: ")
+		}
+		if isUnknown {
+			break
+		}
+	}
+	return fmt.Sprintf("godwit: %d of %d operations failed, such as %s", len(e.Failures), e.Total, example)
+}
+
+// Is reports whether one of the failures matches target.
+func (e *BatchError) Is(target error) bool {
+	for _, failure := range e.Failures {
+		if errors.Is(failure, target) {
+			return true
+		}
+	}
+	return false
+}
+
+type status = C.enum_godwit_status
+
+const checkAdvice = "'godwitctl cluster check' says what is wrong"
+
+var failures = map[status]struct {
+	kind   error
+	advice string
+}{
+	C.GODWIT_NOT_A_NUMBER:     {ErrNotANumber, "store a decimal number of at most 64 bits there first"},
+	C.GODWIT_TOO_LARGE:        {ErrTooLarge, "store it in several items, or compress it"},
+	C.GODWIT_NO_SPACE:         {ErrNoSpace, "delete items, let them expire, or add nodes"},
+	C.GODWIT_BAD_REQUEST:      {ErrUnsupported, "install the libgodwit of the server's release"},
+	C.GODWIT_UNSUPPORTED:      {ErrUnsupported, "upgrade all nodes"},
+	C.GODWIT_NOT_OWNER:        {ErrUnavailable, checkAdvice},
+	C.GODWIT_RETRY:            {ErrUnavailable, "try again later"},
+	C.GODWIT_UNAVAILABLE:      {ErrUnavailable, checkAdvice},
+	C.GODWIT_TOO_FEW_COPIES:   {ErrTooFewCopies, checkAdvice},
+	C.GODWIT_DENIED:           {ErrDenied, "set Options.Login to a user who has this right and this key"},
+	C.GODWIT_UNKNOWN:          {ErrOutcomeUnknown, "read the key before you repeat the write"},
+	C.GODWIT_TIMEOUT:          {ErrUnavailable, "try again, or raise Options.Timeout"},
+	C.GODWIT_NO_SERVER:        {ErrUnavailable, "check that godwitd runs at this address, and that its UDP ports can be reached"},
+	C.GODWIT_INVALID_ARGUMENT: {ErrInvalid, "give up to 16 servers as HOST, HOST:PORT or [IPV6]:PORT, with names that have an address"},
+	C.GODWIT_NO_MEMORY:        {ErrUnavailable, "give this process more memory"},
+	C.GODWIT_BUSY:             {ErrBusy, "make fewer calls at once, or raise Options.MaxPending"},
+	C.GODWIT_SYSTEM_ERROR:     {ErrUnavailable, "check Options.LocalAddr and the limit of open files"},
+	C.GODWIT_VERSION_UNKNOWN:  {ErrUnsupported, "install the libgodwit of the server's release"},
+}
+
+// failure returns the error for a status. A reason that is not empty replaces the usual advice.
+func failure(name, key string, code status, reason string) *Error {
+	known, isKnown := failures[code]
+	if !isKnown {
+		known.kind = ErrUnsupported
+	}
+	if reason == "" {
+		reason = known.advice
+	}
+	return &Error{Op: name, Key: key, kind: known.kind, text: join(C.GoString(C.godwit_status_text(code)), reason)}
+}
+
+// interrupted returns the error of a call that has ended early because of cause.
+func interrupted(name, key string, cause error, isUnknown bool) *Error {
+	if isUnknown {
+		return &Error{Op: name, Key: key, kind: ErrOutcomeUnknown, cause: cause,
+			text: cause.Error() + "; the write was sent, and may be executed"}
+	}
+	return &Error{Op: name, Key: key, cause: cause, text: cause.Error() + "; nothing was changed"}
+}
+
+func invalid(name, key, format string, arguments ...any) *Error {
+	return &Error{Op: name, Key: key, kind: ErrInvalid, text: fmt.Sprintf(format, arguments...)}
+}
+
+func join(text, more string) string {
+	if more == "" {
+		return text
+	}
+	return text + "; " + more
+}

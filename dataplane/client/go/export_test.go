@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: BSD-3-Clause
+
+package godwit
+
+// Sent returns how many calls wait for their results, once no sender holds any of them back.
+func (c *Client) Sent() (count int) {
+	for _, h := range c.handles {
+		h.lock.Lock()
+		if !h.hasSender {
+			count += len(h.waiting)
+		}
+		h.lock.Unlock()
+	}
+	return count
+}

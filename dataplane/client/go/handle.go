@@ -1,0 +1,313 @@
+// SPDX-License-Identifier: BSD-3-Clause
+
+// This file lets many goroutines use one handle of libgodwit, which has one socket.
+//
+// A caller enqueues its operations under the handle's lock, and then waits on a channel. The
+// handle's own goroutine waits in Go's network poller for a datagram or for the library's next
+// timer, collects the results, and wakes their callers. So nobody waits in C, and no thread blocks.
+
+package godwit
+
+/*
+#include <godwit.h>
+
+// The library copies the key and the value, so C keeps no pointer to Go's memory.
+static enum godwit_status enqueue(struct godwit *handle, struct godwit_operation operation, _GoString_ key,
+				  const char *value, size_t value_size, uint64_t ttl_ms, uint64_t tag)
+{
+	enum godwit_status status = godwit_operation_set_ttl(&operation, ttl_ms);
+
+	operation.key = _GoStringPtr(key);
+	operation.key_size = _GoStringLen(key);
+	operation.value = value;
+	operation.value_size = value_size;
+	if (status == GODWIT_OK)
+		godwit_enqueue(handle, &operation, 1, tag, &status);
+	return status;
+}
+*/
+import "C"
+
+import (
+	"context"
+	"errors"
+	"os"
+	"runtime"
+	"sort"
+	"sync"
+	"syscall"
+	"time"
+	"unsafe"
+)
+
+const (
+	// The tag of an operation has its call's number above these bits, and its index in them.
+	indexBits = 12
+	// A call has at most this many operations. Batch splits longer lists.
+	maxCallSize = 1 << indexBits
+	// A sender lets other goroutines run at most this often before it sends.
+	maxYields = 16
+	// One call of the library hands over at most this many results.
+	completionsAtOnce = 256
+)
+
+// A call is a list of operations for which one goroutine waits. The handle's lock protects it
+// until done has been signalled.
+type call struct {
+	ops     []Op
+	results []Result
+	left    int   // This many operations have no result yet.
+	cause   error // This is the context's error once the caller has cancelled.
+	done    chan struct{}
+
+	// A call of one operation keeps it here, so that it allocates nothing.
+	op     [1]Op
+	result [1]Result
+}
+
+var calls = sync.Pool{New: func() any { return &call{done: make(chan struct{}, 1)} }}
+
+func (c *call) release() {
+	*c = call{done: c.done}
+	calls.Put(c)
+}
+
+type handle struct {
+	cluster *cluster
+	// This is a duplicate of the library's socket, which is only waited for.
+	socket  *os.File
+	stopped chan struct{}
+
+	// The lock protects the fields below. The library allows one thread at a time.
+	lock        sync.Mutex
+	native      *C.struct_godwit
+	isClosed    bool
+	hasSender   bool
+	lastNumber  uint64
+	waiting     map[uint64]*call
+	cancelled   []C.uint64_t // These tags go to the library with the next send.
+	wakeAt      time.Time    // This is the socket's read deadline, or zero.
+	completions []C.struct_godwit_completion
+}
+
+// startHandle takes over a handle of the library, and closes it on failure.
+func startHandle(from *cluster, native *C.struct_godwit) (*handle, error) {
+	fd, _, errno := syscall.Syscall(syscall.SYS_FCNTL, uintptr(C.godwit_fd(native)), syscall.F_DUPFD_CLOEXEC, 0)
+	if errno != 0 {
+		C.godwit_close(native)
+		return nil, errno
+	}
+	h := &handle{cluster: from, native: native, socket: os.NewFile(fd, "godwit"),
+		stopped: make(chan struct{}), waiting: map[uint64]*call{},
+		completions: make([]C.struct_godwit_completion, completionsAtOnce)}
+	raw, err := h.socket.SyscallConn()
+	if err == nil {
+		err = h.socket.SetReadDeadline(time.Time{}) // This fails if the poller has not taken the socket.
+	}
+	if err != nil {
+		h.socket.Close()
+		C.godwit_close(native)
+		return nil, err
+	}
+	go h.serve(raw)
+	return h, nil
+}
+
+// serve is the handle's goroutine. It ends when the socket is closed.
+func (h *handle) serve(socket syscall.RawConn) {
+	defer close(h.stopped)
+	turn := func(isDue bool) {
+		h.lock.Lock()
+		defer h.lock.Unlock()
+		if h.isClosed {
+			return
+		}
+		if isDue {
+			h.setWake(time.Time{})
+		}
+		h.collect()
+		h.planWake()
+	}
+	onReadable := func(uintptr) bool {
+		turn(false)
+		return false
+	}
+	for errors.Is(socket.Read(onReadable), os.ErrDeadlineExceeded) {
+		turn(true)
+	}
+}
+
+// close ends all calls, each with its true outcome, and waits for the handle's goroutine.
+func (h *handle) close() {
+	h.lock.Lock()
+	h.isClosed = true
+	C.godwit_cancel(h.native)
+	h.collect()
+	h.lock.Unlock()
+	h.socket.Close()
+	<-h.stopped
+	C.godwit_close(h.native)
+}
+
+// run executes the operations of a call, and fills in all its results. It is called with the lock
+// held, and releases it. isAlone says that the client has no other call to share a datagram with.
+func (h *handle) run(ctx context.Context, c *call, isAlone bool) {
+	number := h.enqueue(c)
+	if c.left == 0 {
+		h.lock.Unlock()
+		return
+	}
+	h.send(isAlone)
+	h.lock.Unlock()
+	select {
+	case <-c.done:
+		return
+	case <-ctx.Done():
+	}
+
+	// Only the library knows whether a write has been sent, so the outcome comes from there.
+	cause := ctx.Err()
+	h.lock.Lock()
+	if c.left > 0 {
+		c.cause = cause
+		for index := range c.ops {
+			h.cancelled = append(h.cancelled, tagOf(number, index))
+		}
+		h.send(isAlone)
+	}
+	h.lock.Unlock()
+	<-c.done
+}
+
+// The methods below need the lock.
+
+func tagOf(number uint64, index int) C.uint64_t {
+	return C.uint64_t(number<<indexBits | uint64(index))
+}
+
+// enqueue gives the library each operation that has no error yet, and returns the call's number.
+func (h *handle) enqueue(c *call) uint64 {
+	h.lastNumber++
+	for index := range c.ops {
+		op, result := &c.ops[index], &c.results[index]
+		if result.Err != nil {
+			continue
+		}
+		if h.isClosed {
+			result.Err = interrupted(op.Kind.String(), op.Key, ErrClosed, false)
+			continue
+		}
+		var value *C.char
+		if len(op.Value) > 0 {
+			value = (*C.char)(unsafe.Pointer(&op.Value[0]))
+		}
+		code := C.enqueue(h.native, op.encode(), op.Key, value, C.size_t(len(op.Value)),
+			C.uint64_t(milliseconds(op.TTL)), tagOf(h.lastNumber, index))
+		if code == C.GODWIT_OK {
+			c.left++
+		} else {
+			result.Err = failure(op.Kind.String(), op.Key, code, "")
+		}
+	}
+	if c.left > 0 {
+		h.waiting[h.lastNumber] = c
+	}
+	return h.lastNumber
+}
+
+// send makes sure that new operations and cancellations take effect. The first caller becomes the
+// sender. It lets other goroutines run while they add calls, so that all of these share datagrams.
+// It waits for no timer, and full datagrams leave meanwhile.
+func (h *handle) send(isAlone bool) {
+	if h.hasSender {
+		return
+	}
+	h.hasSender = true
+	for yields, seen := 0, uint64(0); !isAlone && yields < maxYields && seen != h.lastNumber; yields++ {
+		seen = h.lastNumber
+		h.lock.Unlock()
+		runtime.Gosched()
+		h.lock.Lock()
+	}
+	h.hasSender = false
+	if h.isClosed {
+		return
+	}
+	if len(h.cancelled) > 0 {
+		h.collect()
+	} else {
+		C.godwit_flush(h.native)
+	}
+	h.planWake()
+}
+
+// collect lets the library cancel, receive and send, and hands all results to their calls.
+func (h *handle) collect() {
+	if tags := h.cancelled; len(tags) > 0 {
+		sort.Slice(tags, func(i, j int) bool { return tags[i] < tags[j] })
+		C.godwit_cancel_tags(h.native, &tags[0], C.size_t(len(tags)))
+		h.cancelled = nil
+	}
+	for count := len(h.completions); count == len(h.completions); {
+		count = int(C.godwit_collect(h.native, &h.completions[0], C.size_t(len(h.completions))))
+		for i := range h.completions[:count] {
+			h.deliver(&h.completions[i])
+		}
+	}
+}
+
+func (h *handle) deliver(completion *C.struct_godwit_completion) {
+	number, index := uint64(completion.tag>>indexBits), completion.tag%maxCallSize
+	c := h.waiting[number]
+	op := &c.ops[index]
+	c.results[index] = decode(op.Kind, &completion.result)
+	c.results[index].Err = h.errorOf(op, completion.result.status, c.cause)
+	if c.left--; c.left == 0 {
+		delete(h.waiting, number)
+		c.done <- struct{}{}
+	}
+}
+
+// errorOf returns the error for a result's status. cause is not nil if the call was cancelled.
+func (h *handle) errorOf(op *Op, code status, cause error) error {
+	switch code {
+	case C.GODWIT_OK:
+		return nil
+	case C.GODWIT_NOT_FOUND:
+		return ErrNotFound
+	case C.GODWIT_EXISTS_ALREADY:
+		return ErrExists
+	case C.GODWIT_VERSION_MISMATCH:
+		return ErrVersionMismatch
+	}
+	if code == C.GODWIT_NO_MEMORY && op.Kind == OpGetAndTouch {
+		code = C.GODWIT_UNKNOWN // The answer has come, and only its copy has failed.
+	}
+	if cause == nil && h.isClosed {
+		cause = ErrClosed
+	}
+	reason := h.cluster.reason(h.native, code)
+	if cause == nil || code != C.GODWIT_UNKNOWN && code != C.GODWIT_CLOSED {
+		return failure(op.Kind.String(), op.Key, code, reason)
+	}
+	err := interrupted(op.Kind.String(), op.Key, cause, code == C.GODWIT_UNKNOWN)
+	err.text = join(err.text, reason)
+	return err
+}
+
+// planWake makes sure that the handle's goroutine wakes when the library has something to do. It
+// never postpones the timer, because changing it for each call costs more than a needless turn.
+func (h *handle) planWake() {
+	if ms := C.godwit_timeout_ms(h.native); ms >= 0 {
+		at := time.Now().Add(time.Duration(ms) * time.Millisecond)
+		// The library rounds up to milliseconds, so a smaller difference means the same time.
+		if h.wakeAt.IsZero() || h.wakeAt.Sub(at) > time.Millisecond {
+			h.setWake(at)
+		}
+	}
+}
+
+func (h *handle) setWake(at time.Time) {
+	h.wakeAt = at
+	_ = h.socket.SetReadDeadline(at) // startHandle has seen that this socket takes deadlines.
+}

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: BSD-3-Clause
+
+// These tests interrupt calls, and check what the calls report and what they leave behind.
+
+package godwit_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand"
+	"os"
+	"runtime"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"godwit"
+)
+
+// openWithSession returns a client that can send an operation on the key "n" at once.
+func openWithSession(t *testing.T, options godwit.Options) *godwit.Client {
+	options.Handles = 1
+	c := open(t, options)
+	must(c.Set(ctx, "n", []byte("0"), 0))
+	return c
+}
+
+func start(call func() error) chan error {
+	result := make(chan error, 1)
+	go func() { result <- call() }()
+	return result
+}
+
+func TestAWriteThatWasSentIsUnknown(t *testing.T) {
+	for _, cause := range []error{context.Canceled, godwit.ErrClosed} {
+		c := openWithSession(t, godwit.Options{})
+		resume := stopNode(t)
+		cancellable, cancel := context.WithCancel(ctx)
+		defer cancel()
+		write := start(func() error { return errorOf(c.Increment(cancellable, "n", 1)) })
+		read := start(func() error { return errorOf(c.Get(cancellable, "n")) })
+		waitUntil(t, "both are sent", func() bool { return c.Sent() == 2 })
+		if cause == context.Canceled {
+			cancel()
+		} else {
+			c.Close()
+		}
+		is(t, <-write, godwit.ErrOutcomeUnknown, cause)
+		is(t, <-read, cause)
+		is(t, errorOf(c.Increment(cancellable, "n", 1)), cause)
+		is(t, c.RemoveAll(cancellable, 0), cause)
+		resume()
+	}
+}
+
+func TestTheTimeoutEndsACallWithoutADeadline(t *testing.T) {
+	c := openWithSession(t, godwit.Options{Timeout: time.Second})
+	stopNode(t)
+	is(t, errorOf(c.Increment(ctx, "n", 1)), godwit.ErrOutcomeUnknown)
+	is(t, errorOf(c.Get(ctx, "n")), godwit.ErrUnavailable)
+}
+
+func TestACancelledWriteThatWasNotSentIsNeverSent(t *testing.T) {
+	open(t, godwit.Options{})
+	resume := stopNode(t)
+	c := must(godwit.Open(ctx, server, &godwit.Options{NoWait: true, Timeout: 20 * time.Second, Handles: 1}))
+	defer c.Close()
+	other := start(func() error { return errorOf(c.Set(ctx, "other", nil, 0)) })
+	short, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
+	defer cancel()
+	is(t, c.SetMany(short, map[string][]byte{"k": nil, "large": make([]byte, 100_000)}, 0), context.DeadlineExceeded)
+	resume()
+	is(t, <-other, nil)
+	equal(t, must(c.GetMany(ctx, []string{"k", "large", "other"})), map[string][]byte{"other": {}})
+}
+
+func TestCountersAgreeWithTheOutcomes(t *testing.T) {
+	c := open(t, godwit.Options{})
+	var group sync.WaitGroup
+	var allDone, allUnknown, allUndone atomic.Int64
+	for g := 0; g < 300; g++ {
+		group.Add(1)
+		go func(key string) {
+			defer group.Done()
+			var done, unknown int64
+			must(c.Set(ctx, key, []byte("0"), 0))
+			for i := 0; i < 100; i++ {
+				short, cancel := context.WithTimeout(ctx, time.Microsecond<<rand.Intn(20))
+				switch _, err := c.Increment(short, key, 1); {
+				case err == nil:
+					done++
+				case errors.Is(err, godwit.ErrOutcomeUnknown):
+					unknown++
+				default:
+					allUndone.Add(1)
+				}
+				cancel()
+			}
+			if stored := must(strconv.ParseInt(string(must(c.Get(ctx, key))), 10, 64)); stored < done || stored > done+unknown {
+				t.Errorf("%s is %d after %d confirmed and %d unknown increments", key, stored, done, unknown)
+			}
+			allDone.Add(done)
+			allUnknown.Add(unknown)
+		}(fmt.Sprint("n", g))
+	}
+	group.Wait()
+	if allDone.Load() == 0 || allUnknown.Load() == 0 || allUndone.Load() == 0 {
+		t.Errorf("an outcome is missing: %d done, %d unknown, %d not done", allDone.Load(), allUnknown.Load(), allUndone.Load())
+	}
+}
+
+func count(folder string) int { return len(must(os.ReadDir(folder))) }
+
+func TestWaitingCallsAreBoundedAndBlockNoThreads(t *testing.T) {
+	const limit = 3000
+	c := open(t, godwit.Options{MaxPending: limit})
+	resume := stopNode(t)
+	threads := count("/proc/self/task")
+	var results []chan error
+	for i := 0; i < limit; i++ {
+		results = append(results, start(func() error { return errorOf(c.Get(ctx, "k")) }))
+	}
+	var pings []chan error
+	for i := 0; i < 100; i++ {
+		pings = append(pings, start(func() error { return errorOf(c.Ping(ctx, "")) }))
+	}
+	waitUntil(t, "all calls wait", func() bool { return c.Sent() == limit })
+	is(t, errorOf(c.Set(ctx, "k", nil, 0)), godwit.ErrBusy, godwit.ErrUnavailable)
+	if more := count("/proc/self/task") - threads; more > 16+runtime.GOMAXPROCS(0) {
+		t.Errorf("the waiting calls have added %d threads", more)
+	}
+	resume()
+	for _, result := range results {
+		is(t, <-result, godwit.ErrNotFound)
+	}
+	for _, result := range pings {
+		is(t, <-result, nil)
+	}
+	must(c.Set(ctx, "k", nil, 0))
+}
+
+func TestAnIdleClientSleeps(t *testing.T) {
+	c := open(t, godwit.Options{})
+	must(c.Set(ctx, "k", nil, 0))
+	runtime.GC()
+	switches := func() int64 {
+		var usage syscall.Rusage
+		is(t, syscall.Getrusage(syscall.RUSAGE_SELF, &usage), nil)
+		return int64(usage.Nvcsw + usage.Nivcsw)
+	}
+	// The runtime returns the memory of earlier tests in the background, so a later second may count.
+	waitUntil(t, "the process sleeps for a second", func() bool {
+		before := switches()
+		time.Sleep(time.Second)
+		return switches()-before < 15
+	})
+}
+
+func TestCloseLeavesNothingBehind(t *testing.T) {
+	open(t, godwit.Options{}).Close()
+	goroutines, files := runtime.NumGoroutine(), count("/proc/self/fd")
+	for round := 0; round < 20; round++ {
+		c := open(t, godwit.Options{})
+		var results []chan error
+		for g := 0; g < 50; g++ {
+			results = append(results, start(func() (err error) {
+				for err == nil {
+					if _, err = c.Set(ctx, "k", make([]byte, 1<<rand.Intn(17)), 0); err == nil && rand.Intn(20) == 0 {
+						_, err = c.Ping(ctx, "")
+					}
+				}
+				return err
+			}))
+		}
+		time.Sleep(time.Duration(round) * time.Millisecond)
+		second := start(c.Close)
+		c.Close()
+		equal(t, count("/proc/self/fd"), files)
+		is(t, <-second, nil)
+		for _, result := range results {
+			equal(t, errors.Is(<-result, godwit.ErrClosed), true)
+		}
+	}
+	waitUntil(t, "the goroutines have ended", func() bool { return runtime.NumGoroutine() <= goroutines })
+}
+
+func TestOpenFollowsItsContextAndItsTimeout(t *testing.T) {
+	resume := stopNode(t)
+	is(t, errorOf(godwit.Open(ctx, server, &godwit.Options{ConnectTimeout: 50 * time.Millisecond})), godwit.ErrUnavailable)
+	goroutines, files := runtime.NumGoroutine(), count("/proc/self/fd")
+	short, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
+	defer cancel()
+	is(t, errorOf(godwit.Open(short, server, &godwit.Options{ConnectTimeout: godwit.MaxTimeout})), context.DeadlineExceeded)
+	resume()
+	waitUntil(t, "the abandoned client has closed itself", func() bool {
+		return runtime.NumGoroutine() <= goroutines && count("/proc/self/fd") == files
+	})
+}
