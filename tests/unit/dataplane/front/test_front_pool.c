@@ -143,7 +143,8 @@ static size_t send_blindly(int client, uint32_t ms)
 
 	memset(gets, ' ', size);
 	for (size_t at = 0; at < size; at += 1024) {
-		memcpy(gets + at, "GET k", 5);
+		strcpy(gets + at, "GET k");
+		gets[at + strlen("GET k")] = ' ';
 		gets[at + 1023] = '\n';
 	}
 	for (uint32_t i = 0; i < ms; i++) {
