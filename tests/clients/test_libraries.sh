@@ -92,7 +92,7 @@ test_libraries_for_memcached_go_on_after_a_death() {
 
 test_the_recipes_in_other_languages() {
 	net_create a
-	start_playground
+	start_playground --slots
 	run_page reference/languages.md --only 'In other languages'
 }
 

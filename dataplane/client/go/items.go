@@ -60,7 +60,8 @@ func (c *Client) CompareAndSwap(ctx context.Context, key string, version uint64,
 	return c.write(ctx, Op{Kind: OpCompareAndSwap, Key: key, Version: version, Value: value, TTL: ttl})
 }
 
-// Append adds bytes at the end of a value, or returns ErrNotFound.
+// Append adds bytes at the end of a value, or returns ErrNotFound. The new value must fit one
+// datagram, which is about 1,350 bytes on most networks. The same holds for Prepend.
 func (c *Client) Append(ctx context.Context, key string, value []byte) (version uint64, err error) {
 	return c.write(ctx, Op{Kind: OpAppend, Key: key, Value: value})
 }
