@@ -148,7 +148,7 @@ void client_route_later(struct godwit *client, struct client_operation *operatio
 			uint64_t not_before_us);
 
 /* Asks, before all that is queued for 'session', whether the key of 'question' exists: the answer only shows
- * that its node is reached.
+ * that its node is reached. It does nothing while the session has a probe, or has just had one.
  */
 void client_probe(struct godwit *client, struct client_session *session,
 		  const struct client_operation *question);

@@ -134,21 +134,37 @@ static int compare_tags(const void *a, const void *b)
 	return (left > right) - (left < right);
 }
 
+/* A session learns only from requests that live on whether its node is slow or dead. Callers that always cancel early would hide both,
+ * so a probe takes the place of what was sent.
+ */
+static void cancel(struct godwit *client, struct client_operation *operation)
+{
+	struct client_session *session = operation->request || operation->transfer
+						 ? client_map_route(client, operation)
+						 : NULL;
+
+	if (session)
+		client_probe(client, session, operation);
+	client_cancel(client, operation);
+}
+
 /* Ending an operation frees the parts of its value, which follow it in the list. So the search goes on after the last enqueued
  * operation that stays, which no other operation's end can free.
  */
 void godwit_cancel_tags(struct godwit *client, const uint64_t *tags, size_t count)
 {
-	struct client_operation *operation = TAILQ_FIRST(&client->live), *staying = NULL;
 	size_t left = tags && !client->is_in_callback ? count : 0;
+	struct client_operation *operation, *staying = NULL;
 
+	client_begin_call(client);
+	operation = TAILQ_FIRST(&client->live);
 	while (operation && left > 0) {
 		const struct client_kept *kept =
 			operation->callback == keep ? operation->context : NULL;
 
 		if (kept &&
 		    bsearch(&kept->completion.tag, tags, count, sizeof(*tags), compare_tags)) {
-			client_cancel(client, operation);
+			cancel(client, operation);
 			left--;
 			operation = staying ? staying : TAILQ_FIRST(&client->live);
 		} else {

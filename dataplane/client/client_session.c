@@ -259,10 +259,8 @@ static bool is_write_waiting(const struct godwit *client, const struct client_se
 static void probe(struct godwit *client, struct client_session *session,
 		  const struct client_session *carrier)
 {
-	if (!is_write_waiting(client, session, carrier) || client->now_us < session->probe_after_us)
-		return;
-	session->probe_after_us = client->now_us + client->timeout_us;
-	client_probe(client, session, TAILQ_FIRST(&session->queue));
+	if (is_write_waiting(client, session, carrier))
+		client_probe(client, session, TAILQ_FIRST(&session->queue));
 }
 
 /* Moves the late operations at the front of the queue behind the timely ones. They keep their order,

@@ -65,7 +65,7 @@ GODWIT_API enum godwit_status godwit_tls_create(struct godwit_security **securit
 GODWIT_API const char *godwit_tls_error(const struct godwit_security *security);
 
 /* Writes why the last login has failed, or "" if it has not. Use this where several threads share 'security'. 512 bytes are enough.
- * Accepts NULL for 'security'.
+ * A 'security' of NULL counts as a creation that has run out of memory.
  */
 GODWIT_API void godwit_tls_copy_error(const struct godwit_security *security, char *text,
 				      size_t text_size);

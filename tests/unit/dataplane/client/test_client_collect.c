@@ -155,6 +155,33 @@ static void cancelling_does_not_call_an_executed_write_unsent(void)
 	fake_server_destroy(fake);
 }
 
+static bool refuse_parts(struct fake_server *fake, struct fake_port *port,
+			 const struct wire_header *header, const uint8_t *bytes, size_t size)
+{
+	if (bytes[WIRE_HEADER_SIZE] != WIRE_GET_PART)
+		return false;
+	fake_server_refuse(fake, port, header, bytes, size, WIRE_UNAVAILABLE, NULL, 0);
+	return true;
+}
+
+static void a_failed_read_does_not_hide_its_executed_touch(void)
+{
+	static const struct godwit_operation touch = {
+		.opcode = GODWIT_OP_GET_AND_TOUCH, .key = "a", .key_size = 1, .ttl_ms = 60000
+	};
+	struct fake_server *fake = open_with(0);
+	struct godwit_completion done;
+
+	fake->intercept = refuse_parts;
+	CU_ASSERT_EQUAL_FATAL(godwit_enqueue(fake->client, &touch, 1, 0, NULL), 1);
+	client_transfer_touch_first(TAILQ_FIRST(&fake->client->live));
+	while (godwit_collect(fake->client, &done, 1) == 0)
+		client_wait(fake->client, CLIENT_FOREVER);
+	CU_ASSERT(fake_server_find(fake, "a", 1)->expires_us != 0);
+	CU_ASSERT_EQUAL(done.result.status, GODWIT_UNKNOWN);
+	fake_server_destroy(fake);
+}
+
 /* The parts of a value stand between the operations, and are freed with theirs. */
 static void cancelling_by_tag_passes_the_parts_of_large_values(void)
 {
@@ -191,6 +218,7 @@ int main(void)
 		UNIT_TEST(cancelling_tells_which_writes_were_sent),
 		UNIT_TEST(cancelling_by_tag_leaves_the_others_alone),
 		UNIT_TEST(cancelling_does_not_call_an_executed_write_unsent),
+		UNIT_TEST(a_failed_read_does_not_hide_its_executed_touch),
 		UNIT_TEST(cancelling_by_tag_passes_the_parts_of_large_values),
 		{ NULL, NULL },
 	};

@@ -267,6 +267,30 @@ static void reads_leave_a_dead_node_for_its_successor(void)
 	fake_server_destroy(fake);
 }
 
+/* Each read is cancelled before the client has repeated it often enough to doubt the node. */
+static void reads_that_are_cancelled_early_leave_a_dead_node_too(void)
+{
+	struct fake_server *fake = open_cluster(2, 1, 8);
+	struct godwit_completion done = { .result.status = GODWIT_CLOSED };
+	char text[16];
+	const struct godwit_key key = { text, fake_server_key_in(fake, 1, 0, text) };
+
+	CU_ASSERT_EQUAL(godwit_set(fake->client, text, key.key_size, "x", 1, 0, NULL), GODWIT_OK);
+	fake->ports[1].is_dead = true;
+	move_all_to(fake, 0);
+	for (uint64_t tag = 0; tag < 30 && done.result.status == GODWIT_CLOSED; tag++) {
+		const uint64_t end_us = fake->now_us + 10000;
+
+		CU_ASSERT_EQUAL_FATAL(godwit_enqueue_gets(fake->client, &key, 1, tag, NULL), 1);
+		while (godwit_pending(fake->client) > 0 && fake->now_us < end_us)
+			client_wait(fake->client, end_us);
+		godwit_cancel_tags(fake->client, &tag, 1);
+		CU_ASSERT_EQUAL_FATAL(godwit_collect(fake->client, &done, 1), 1);
+	}
+	CU_ASSERT_EQUAL(done.result.status, GODWIT_OK);
+	fake_server_destroy(fake);
+}
+
 /* The handle has sessions with three nodes. Two of them give their partitions away and end, and a minute passes. */
 static struct fake_server *outlive_two_nodes(void)
 {
@@ -851,6 +875,7 @@ int main(void)
 		UNIT_TEST(without_an_owner_the_cluster_says_unavailable),
 		UNIT_TEST(nodes_that_never_agree_are_asked_with_pauses),
 		UNIT_TEST(reads_leave_a_dead_node_for_its_successor),
+		UNIT_TEST(reads_that_are_cancelled_early_leave_a_dead_node_too),
 		UNIT_TEST(nodes_that_have_ended_long_ago_delay_no_search),
 		UNIT_TEST(a_map_that_lacks_an_owner_is_fetched_again),
 		UNIT_TEST(a_former_session_stays_while_its_writes_may_be_queried),
