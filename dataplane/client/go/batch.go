@@ -17,17 +17,17 @@ const partBytes = 8 << 20
 // still executed, and the error is a *BatchError. ErrNotFound, ErrExists and ErrVersionMismatch are
 // no failures here, and appear only in the results.
 //
-// A long batch is sent in parts of 4,096 operations, and Options.Timeout applies to each part. Give
-// the context a deadline to limit the whole call.
+// A long batch is sent in parts of at most 4,096 operations or about 8 MiB, and Options.Timeout
+// applies to each part. Give the context a deadline to limit the whole call.
 func (c *Client) Batch(ctx context.Context, ops []Op) ([]Result, error) {
 	results := make([]Result, len(ops))
 	for start := 0; start < len(ops); {
-		end := start + c.partSize(ops[start:])
+		end := start + partSize(ops[start:])
 		part := calls.Get().(*call)
 		part.ops, part.results = ops[start:end], results[start:end]
 		c.run(ctx, part)
+		start += len(part.ops)
 		part.release()
-		start = end
 	}
 	var failed []*Error
 	for i := range results {
@@ -43,13 +43,8 @@ func (c *Client) Batch(ctx context.Context, ops []Op) ([]Result, error) {
 
 // partSize returns how many operations are sent next. Later ones would use up their timeout in the
 // queue, and the library would hold copies of all their values.
-func (c *Client) partSize(ops []Op) int {
-	limit := maxCallSize
-	if c != nil && c.cluster != nil && c.cluster.options.MaxPending < limit {
-		limit = c.cluster.options.MaxPending
-	}
-	count := 0
-	for bytes := 0; count < len(ops) && count < limit && bytes < partBytes; count++ {
+func partSize(ops []Op) (count int) {
+	for bytes := 0; count < len(ops) && count < maxCallSize && bytes < partBytes; count++ {
 		bytes += len(ops[count].Value)
 	}
 	return count

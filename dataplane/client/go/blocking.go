@@ -43,28 +43,26 @@ func (c *Client) Ping(ctx context.Context, server string) (time.Duration, error)
 }
 
 // RemoveAll removes all items of the cluster. With a delay, which is at most 49 days, it removes
-// those that the cluster has at that time, and the last call counts. After ErrOutcomeUnknown some
-// partitions may be empty already, so call it again.
+// those that the cluster has at that time, and the last call counts. If a partition fails, others may be
+// empty already. So the error then matches both that failure and ErrOutcomeUnknown.
 func (c *Client) RemoveAll(ctx context.Context, delay time.Duration) error {
 	const name = "remove all"
 	if delay < 0 || delay > math.MaxUint32*time.Millisecond {
 		return invalid(name, "", "the delay is 0 to 49 days, not %v", delay)
 	}
 	return c.block(ctx, name, true, func(native *C.struct_godwit) error {
-		switch code := C.godwit_remove_all(native, C.uint32_t(milliseconds(delay))); code {
-		case C.GODWIT_OK:
+		code := C.godwit_remove_all(native, C.uint32_t(milliseconds(delay)))
+		if code == C.GODWIT_OK {
 			return nil
-		case C.GODWIT_DENIED: // A user has this right for all partitions or for none.
-			return failure(name, "", code, "")
-		default:
-			err := failure(name, "", code, "that was the outcome for one partition, and others may be empty already")
-			err.kind = ErrOutcomeUnknown
-			return err
 		}
+		err := failure(name, "", code, "that was the outcome for one partition, and others may be empty already")
+		err.kind, err.cause = ErrOutcomeUnknown, err.kind
+		return err
 	})
 }
 
 // block runs work in a goroutine with a handle of its own, so that the caller can leave early.
+// Options.Timeout applies to each of the three waits: for a turn, for the handle, and for the work.
 func (c *Client) block(ctx context.Context, name string, isWrite bool, work func(*C.struct_godwit) error) error {
 	if err := c.checkCall(ctx, name, ""); err != nil {
 		return err

@@ -31,8 +31,9 @@ type Client struct {
 // commas. They only serve to find the cluster. options may be nil. The context applies only to
 // Open itself.
 //
-// Host names are resolved again if no node answers. While a DNS server is silent, that can delay
-// calls by about a second beyond their deadlines. Addresses and names in /etc/hosts never do.
+// Host names in servers are resolved again if no node answers, and those in Login.Admin for each
+// new ticket. While a DNS server is silent, that holds up calls for seconds, even beyond their
+// deadlines. Addresses and names in /etc/hosts never do.
 func Open(ctx context.Context, servers string, options *Options) (*Client, error) {
 	var all Options
 	if options != nil {
@@ -99,7 +100,7 @@ func connect(servers string, options Options) (*Client, error) {
 // ErrOutcomeUnknown. It waits until the client's goroutines have ended. That is at once, unless
 // a Ping or a RemoveAll still awaits its answer. Close always returns nil, and may be repeated.
 func (c *Client) Close() error {
-	if c == nil || c.cluster == nil {
+	if !c.isOpened() {
 		return nil
 	}
 	c.closeOnce.Do(func() {
@@ -115,6 +116,8 @@ func (c *Client) Close() error {
 	return nil
 }
 
+func (c *Client) isOpened() bool { return c != nil && c.cluster != nil }
+
 func checkContext(ctx context.Context, name, key string) error {
 	if ctx == nil {
 		return invalid(name, key, "the context is nil; pass context.Background()")
@@ -127,7 +130,7 @@ func checkContext(ctx context.Context, name, key string) error {
 
 // checkCall returns why a call cannot begin, or nil.
 func (c *Client) checkCall(ctx context.Context, name, key string) error {
-	if c == nil || c.cluster == nil {
+	if !c.isOpened() {
 		return invalid(name, key, "the client was not made by Open")
 	}
 	return checkContext(ctx, name, key)
@@ -144,48 +147,49 @@ func (c *Client) Do(ctx context.Context, op Op) (Result, error) {
 	return one.result[0], one.result[0].Err
 }
 
-// run fills in all results of a call.
+// run fills in the results of a call. If only some of its operations are within MaxPending, it
+// shortens the call to those.
 func (c *Client) run(ctx context.Context, wanted *call) {
-	count := int64(0)
-	for i := range wanted.ops {
-		op, err := &wanted.ops[i], &wanted.results[i].Err
-		if *err = op.check(); *err == nil {
-			*err = c.checkCall(ctx, op.Kind.String(), op.Key)
-		}
-		if *err == nil {
-			count++
-		}
-	}
-	if count == 0 {
-		return
-	}
-	if others, isAdmitted := c.admit(count); isAdmitted {
+	var count, others int64
+	if c.isOpened() {
+		count, others = c.admit(int64(len(wanted.ops)))
 		defer c.pending.Add(-count)
-		c.lockHandle().run(ctx, wanted, others == 0)
-		return
 	}
+	if count > 0 {
+		wanted.ops = wanted.ops[:count]
+	}
+	hasWork := false
 	for i := range wanted.ops {
-		if op := &wanted.ops[i]; wanted.results[i].Err == nil {
-			wanted.results[i].Err = failure(op.Kind.String(), op.Key, C.GODWIT_BUSY, "")
+		op := &wanted.ops[i]
+		err := op.check()
+		if err == nil {
+			err = c.checkCall(ctx, op.Kind.String(), op.Key)
 		}
+		if err == nil && count == 0 {
+			err = failure(op.Kind.String(), op.Key, C.GODWIT_BUSY, "")
+		}
+		wanted.results[i].Err, hasWork = err, hasWork || err == nil
+	}
+	if hasWork {
+		c.lockHandle().run(ctx, wanted, others == 0)
 	}
 }
 
-// admit counts operations as pending if the limit allows it, and returns how many others are.
-func (c *Client) admit(count int64) (others int64, isAdmitted bool) {
+// admit counts as many operations as pending as the limit allows. It also returns how many others are.
+func (c *Client) admit(wanted int64) (count, others int64) {
 	for {
 		others = c.pending.Load()
-		if others+count > int64(c.cluster.options.MaxPending) {
-			return others, false
+		if count = int64(c.cluster.options.MaxPending) - others; count > wanted {
+			count = wanted
 		}
 		if c.pending.CompareAndSwap(others, others+count) {
-			return others, true
+			return count, others
 		}
 	}
 }
 
-// lockHandle locks the first handle that is free. A light load thus stays on one handle, where its
-// calls share datagrams, and only a load that keeps one CPU busy spreads to the others.
+// lockHandle locks the first handle that is free. Most calls of a light load thus meet on one
+// handle, where they share datagrams, and a heavier load spreads to the others.
 func (c *Client) lockHandle() *handle {
 	for _, h := range c.handles {
 		if h.lock.TryLock() {

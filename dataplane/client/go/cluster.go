@@ -201,6 +201,9 @@ func (c *cluster) reason(native *C.struct_godwit, code status) string {
 	if native != nil && code != C.GODWIT_DENIED && C.godwit_stranger(native, &text[0], C.size_t(len(text))) {
 		return "the node at " + C.GoString(&text[0]) + " belongs to another cluster, and is ignored"
 	}
+	if c.security == nil {
+		return ""
+	}
 	if C.godwit_tls_copy_error(c.security, &text[0], C.size_t(len(text))); text[0] != 0 {
 		return "the login has failed: " + C.GoString(&text[0])
 	}

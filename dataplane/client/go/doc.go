@@ -9,7 +9,8 @@
 //
 // A key has 1 to 250 bytes. A value has at most 1 MB, unless the cluster allows more. A call does
 // not use its arguments after it has returned, and the values that it returns belong to the
-// caller. A TTL is rounded up to milliseconds, and NoTTL means that the item never expires.
+// caller. A TTL is rounded up to milliseconds, or to seconds beyond 49 days. NoTTL means that the
+// item never expires.
 //
 // # Outcomes
 //
@@ -22,5 +23,7 @@
 //	any other error                    The operation has changed nothing, and never will.
 //
 // The error of a cancelled call also matches the context's error. So check for ErrOutcomeUnknown
-// first, before you repeat a write that must not be executed twice.
+// first, before you repeat a write that must not be executed twice. A write with an unknown
+// outcome can still be executed after its call has returned, even after a later write of the same
+// goroutine. In a batch, these rules hold for each operation's own error.
 package godwit

@@ -24,7 +24,8 @@ var (
 // These errors say why a call has failed. They come wrapped in an *Error, so use errors.Is.
 var (
 	// ErrOutcomeUnknown means that a write was sent, and no answer has come. It may have been
-	// executed, or may still be executed by a request that is under way.
+	// executed, or may still be. If it shares a datagram with other calls, the client repeats
+	// that datagram for them until their Options.Timeout.
 	ErrOutcomeUnknown = errors.New("outcome unknown")
 	// ErrUnavailable means that the cluster has not served the operation within Options.Timeout,
 	// or that the client could not take it. It is safe to repeat the operation.
@@ -51,8 +52,8 @@ var (
 	ErrClosed = errors.New("the client is closed")
 )
 
-// Error describes a call that has failed. It matches one of the errors above. If the call was
-// interrupted, it also matches ErrClosed or the context's error.
+// Error describes a call that has failed. It matches one of the errors above, or the context's
+// error. An interrupted write that was sent matches both its cause and ErrOutcomeUnknown.
 type Error struct {
 	Op  string // Op names the operation, such as "set".
 	Key string // Key is empty for a call that has none.
@@ -73,7 +74,7 @@ func (e *Error) Error() string {
 // Is reports whether the failure is of the kind that target stands for.
 func (e *Error) Is(target error) bool { return errors.Is(e.kind, target) }
 
-// Unwrap returns what has interrupted the call, or the system's error, or nil.
+// Unwrap returns the failure's cause, such as the context's or the system's error, or nil.
 func (e *Error) Unwrap() error { return e.cause }
 
 // BatchError lists the operations of a batch that have failed. The others were executed or got an
@@ -126,7 +127,7 @@ var failures = map[status]struct {
 	C.GODWIT_UNAVAILABLE:      {ErrUnavailable, checkAdvice},
 	C.GODWIT_TOO_FEW_COPIES:   {ErrTooFewCopies, checkAdvice},
 	C.GODWIT_DENIED:           {ErrDenied, "set Options.Login to a user who has this right and this key"},
-	C.GODWIT_UNKNOWN:          {ErrOutcomeUnknown, "read the key before you repeat the write"},
+	C.GODWIT_UNKNOWN:          {ErrOutcomeUnknown, "repeat it only if it may be executed twice"},
 	C.GODWIT_TIMEOUT:          {ErrUnavailable, "try again, or raise Options.Timeout"},
 	C.GODWIT_NO_SERVER:        {ErrUnavailable, "check that godwitd runs at this address, and that its UDP ports can be reached"},
 	C.GODWIT_INVALID_ARGUMENT: {ErrInvalid, "give up to 16 servers as HOST, HOST:PORT or [IPV6]:PORT, with names that have an address"},

@@ -10,6 +10,7 @@ package godwit
 
 /*
 #include <godwit.h>
+#include <stdlib.h>
 
 // The library copies the key and the value, so C keeps no pointer to Go's memory.
 static enum godwit_status enqueue(struct godwit *handle, struct godwit_operation operation, _GoString_ key,
@@ -45,8 +46,12 @@ const (
 	indexBits = 12
 	// A call has at most this many operations. Batch splits longer lists.
 	maxCallSize = 1 << indexBits
-	// A sender lets other goroutines run at most this often before it sends.
-	maxYields = 16
+	// A sender lets other goroutines run for about this long at most before it sends.
+	maxYieldTime = time.Millisecond
+	// While no call waits, the library gets this many turns on time, and then one in each
+	// idlePause. That is enough to renew a ticket, and cheap while the cluster is down.
+	maxIdleTurns = 200
+	idlePause    = time.Second
 	// One call of the library hands over at most this many results.
 	completionsAtOnce = 256
 )
@@ -79,14 +84,16 @@ type handle struct {
 	stopped chan struct{}
 
 	// The lock protects the fields below. The library allows one thread at a time.
-	lock        sync.Mutex
-	native      *C.struct_godwit
-	isClosed    bool
-	hasSender   bool
-	lastNumber  uint64
-	waiting     map[uint64]*call
-	cancelled   []C.uint64_t // These tags go to the library with the next send.
-	wakeAt      time.Time    // This is the socket's read deadline, or zero.
+	lock       sync.Mutex
+	native     *C.struct_godwit
+	isClosed   bool
+	hasSender  bool
+	lastNumber uint64
+	waiting    map[uint64]*call
+	cancelled  []C.uint64_t // These tags go to the library with the next send.
+	wakeAt     time.Time    // This is the socket's read deadline, or zero.
+	idleTurns  int
+	// These are in C's memory. cgo would otherwise check each of them at each call.
 	completions []C.struct_godwit_completion
 }
 
@@ -98,8 +105,7 @@ func startHandle(from *cluster, native *C.struct_godwit) (*handle, error) {
 		return nil, errno
 	}
 	h := &handle{cluster: from, native: native, socket: os.NewFile(fd, "godwit"),
-		stopped: make(chan struct{}), waiting: map[uint64]*call{},
-		completions: make([]C.struct_godwit_completion, completionsAtOnce)}
+		stopped: make(chan struct{}), waiting: map[uint64]*call{}}
 	raw, err := h.socket.SyscallConn()
 	if err == nil {
 		err = h.socket.SetReadDeadline(time.Time{}) // This fails if the poller has not taken the socket.
@@ -109,6 +115,8 @@ func startHandle(from *cluster, native *C.struct_godwit) (*handle, error) {
 		C.godwit_close(native)
 		return nil, err
 	}
+	memory := C.malloc(completionsAtOnce * C.sizeof_struct_godwit_completion)
+	h.completions = unsafe.Slice((*C.struct_godwit_completion)(memory), completionsAtOnce)
 	go h.serve(raw)
 	return h, nil
 }
@@ -124,6 +132,7 @@ func (h *handle) serve(socket syscall.RawConn) {
 		}
 		if isDue {
 			h.setWake(time.Time{})
+			h.idleTurns++
 		}
 		h.collect()
 		h.planWake()
@@ -147,6 +156,7 @@ func (h *handle) close() {
 	h.socket.Close()
 	<-h.stopped
 	C.godwit_close(h.native)
+	C.free(unsafe.Pointer(&h.completions[0]))
 }
 
 // run executes the operations of a call, and fills in all its results. It is called with the lock
@@ -222,14 +232,16 @@ func (h *handle) send(isAlone bool) {
 	if h.hasSender {
 		return
 	}
-	h.hasSender = true
-	for yields, seen := 0, uint64(0); !isAlone && yields < maxYields && seen != h.lastNumber; yields++ {
-		seen = h.lastNumber
-		h.lock.Unlock()
-		runtime.Gosched()
-		h.lock.Lock()
+	if !isAlone {
+		h.hasSender = true
+		for seen, start := uint64(0), time.Now(); seen != h.lastNumber && time.Since(start) < maxYieldTime; {
+			seen = h.lastNumber
+			h.lock.Unlock()
+			runtime.Gosched()
+			h.lock.Lock()
+		}
+		h.hasSender = false
 	}
-	h.hasSender = false
 	if h.isClosed {
 		return
 	}
@@ -298,12 +310,15 @@ func (h *handle) errorOf(op *Op, code status, cause error) error {
 // planWake makes sure that the handle's goroutine wakes when the library has something to do. It
 // never postpones the timer, because changing it for each call costs more than a needless turn.
 func (h *handle) planWake() {
-	if ms := C.godwit_timeout_ms(h.native); ms >= 0 {
-		at := time.Now().Add(time.Duration(ms) * time.Millisecond)
-		// The library rounds up to milliseconds, so a smaller difference means the same time.
-		if h.wakeAt.IsZero() || h.wakeAt.Sub(at) > time.Millisecond {
-			h.setWake(at)
-		}
+	wait := time.Duration(C.godwit_timeout_ms(h.native)) * time.Millisecond
+	if len(h.waiting) > 0 || wait < 0 || wait > idlePause {
+		h.idleTurns = 0
+	} else if h.idleTurns >= maxIdleTurns {
+		wait = idlePause
+	}
+	// The library rounds up to milliseconds, so a smaller difference means the same time.
+	if at := time.Now().Add(wait); wait >= 0 && (h.wakeAt.IsZero() || h.wakeAt.Sub(at) > time.Millisecond) {
+		h.setWake(at)
 	}
 }
 

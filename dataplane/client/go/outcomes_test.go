@@ -61,7 +61,9 @@ func TestTheTimeoutEndsACallWithoutADeadline(t *testing.T) {
 	c := openWithSession(t, godwit.Options{Timeout: time.Second})
 	stopNode(t)
 	is(t, errorOf(c.Increment(ctx, "n", 1)), godwit.ErrOutcomeUnknown)
-	is(t, errorOf(c.Get(ctx, "n")), godwit.ErrUnavailable)
+	_, err := c.Get(ctx, "n")
+	is(t, err, godwit.ErrUnavailable)
+	equal(t, err.Error(), `godwit: get "n": timed out, nothing was changed; try again, or raise Options.Timeout`)
 }
 
 func TestACancelledWriteThatWasNotSentIsNeverSent(t *testing.T) {
@@ -143,9 +145,33 @@ func TestWaitingCallsAreBoundedAndBlockNoThreads(t *testing.T) {
 	must(c.Set(ctx, "k", nil, 0))
 }
 
+func TestABatchUsesTheRoomThatIsLeft(t *testing.T) {
+	c := openWithSession(t, godwit.Options{MaxPending: 3})
+	resume := stopNode(t)
+	other := start(func() error { return errorOf(c.Get(ctx, "n")) })
+	waitUntil(t, "one call waits", func() bool { return c.Sent() == 1 })
+	batch := start(func() error { return errorOf(c.GetMany(ctx, []string{"a", "b", "c", "d", "e"})) })
+	waitUntil(t, "the batch waits too", func() bool { return c.Sent() == 2 })
+	resume()
+	is(t, <-other, nil)
+	is(t, <-batch, nil)
+}
+
 func TestAnIdleClientSleeps(t *testing.T) {
 	c := open(t, godwit.Options{})
 	must(c.Set(ctx, "k", nil, 0))
+	waitUntilAsleep(t)
+
+	// This one looks for its cluster in vain, and still finds it at once for a call.
+	resume := stopNode(t)
+	searching := must(godwit.Open(ctx, server, &godwit.Options{NoWait: true, Timeout: 20 * time.Second}))
+	defer searching.Close()
+	waitUntilAsleep(t)
+	resume()
+	must(searching.Get(ctx, "k"))
+}
+
+func waitUntilAsleep(t *testing.T) {
 	runtime.GC()
 	switches := func() int64 {
 		var usage syscall.Rusage
