@@ -9,7 +9,7 @@ export TIME_FACTOR ?= 4
 endif
 
 # Each case runs once in the optimized build, and the quick ones also under ASan and UBSan.
-CHECK_STAGES := check-tests check-quick-units negative-controls model check-quick-cases integration-slow
+CHECK_STAGES := check-tests go-test check-quick-units negative-controls model check-quick-cases integration-slow
 # A release needs these too. None of them needs another, so each can run on a machine of its own.
 RELEASE_STAGES := check-clang check-threads check-abi build-bench check-simulation check-slow-cases check-shapes check-arm \
 	monitoring-test clients-test container-test distro-test vm-test scale-test
@@ -36,7 +36,7 @@ check-docs: ## run every test that reads the manual (root)
 	+scripts/verify --build $(BUILD) --manual
 
 check-tests: ## run `make test` with all seeds of the simulation, and all shapes
-	$(MAKE) test ALL_SEEDS=1 SHARE=
+	$(MAKE) test ALL_SEEDS=1 SHARE= GO_DOOR=yes
 
 check-quick: ## run `make test` whole, also when SHARE is set for other stages
 	$(MAKE) test SHARE=

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Clients that were given one address live through an overload, joins, new certificates and the replacement of all hosts.
-# history_client uses libgodwit, and long_lived_client.py both Python clients. They check every outcome.
+# history_client uses libgodwit, long_lived_client.py both Python clients, and tests/go/steady.go the Go package. They check every outcome.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
@@ -10,28 +10,28 @@
 . "$(dirname "$0")/copies_lib.sh"
 # shellcheck source=tests/integration/production_lib.sh
 . "$(dirname "$0")/production_lib.sh"
+# shellcheck source=tests/integration/go_lib.sh
+. "$(dirname "$0")/go_lib.sh"
 
-python_start() {
-	mkfifo "$WORK/orders"
-	ip netns exec "$(net_name hub)" env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
-		python3 -B "$TOP/tests/integration/long_lived_client.py" "$WORK/secrets" <>"$WORK/orders" >"$WORK/python.log" 2>&1 &
-	echo $! >>"$WORK/pids"
+clients_start() {
+	client_start python env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
+		python3 -B "$TOP/tests/integration/long_lived_client.py" "$WORK/secrets"
+	client_start go env LOGIN_ADMIN=10.77.0.1:7781 "$GO_CLIENT" steady 10.77.0.1
 }
 
-# order LINE [ANSWER]
+# order LINE
 order() {
-	echo "$1" >"$WORK/orders"
-	wait_until 120 grep -qx "${2:-done $1}\|failed\|Traceback.*" "$WORK/python.log"
-	! grep -q Traceback "$WORK/python.log" || fail "at '$1': $(cat "$WORK/python.log")"
+	client_order python "$1"
+	client_order go "$1"
 }
 
-# The clients' link carries 4 Mbit/s meanwhile. The nodes' own traffic does not pass it.
+# overload CLIENT: the clients' link carries 4 Mbit/s meanwhile. The nodes' own traffic does not pass it.
 overload() {
 	in_net hub tc qdisc add dev data root tbf rate 4mbit burst 16k latency 1s
-	order flood flooded
+	client_order "$1" flood flooded
 	in_net hub tc qdisc delete dev data root
-	order check "done flood"
-	grep '^#' "$WORK/python.log"
+	client_order "$1" check "done flood"
+	grep '^#' "$WORK/$1.log"
 }
 
 # replace OLD NEW: as docs/operations.md says. All nodes get the new certificate.
@@ -60,15 +60,16 @@ change_key() {
 }
 
 test_clients_outlive_an_overload_and_all_their_hosts() {
-	skip_when_sanitized
+	build_go_client
 	PRODUCTION_HOSTS=(a b c d e f)
 	production_form --set data.workers=2
 	LOGIN_ADMIN=10.77.0.1:7781 LOGIN_LIFETIME_S=6 LOAD_RATE=100 checked_load_start 3000
-	python_start
+	clients_start
 	order "crowd at the start"
-	overload
+	overload python
+	overload go
 	replace a d
-	# Another cluster with the same certificate and users takes the only address that the Python clients were given.
+	# Another cluster with the same certificate and users takes the only address that the Python and Go clients were given.
 	node_start a --set data.port.kind=socket --set data.address=10.77.0.1/24 --set data.workers=2 --set 'admin.tls_listen=*:7781' \
 		--set tls.certificate_file="$WORK/secrets/node.pem" --set tls.key_file="$WORK/secrets/node.key" --set users.file="$WORK/secrets/users"
 	order "crowd beside a stranger"

@@ -20,6 +20,7 @@ class Door:
     """One client, for one thread. A subclass has one(request), many(requests), remove_all() and close()."""
 
     name = ""
+    pid = "self"  # the name in /proc of the process that has its sockets
     kinds = KINDS  # that its protocol has
     keeps_order = False  # of the requests of many()
     set_removes_after = ()  # statuses of a set after which the old value is gone

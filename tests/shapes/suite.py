@@ -13,6 +13,7 @@ import time
 
 import behaviour
 import behaviour_together
+import door_go
 from cluster import Cluster, wait_until
 from door_http import HttpDoor
 from door_library import LibraryDoor
@@ -20,7 +21,7 @@ from door_memcached import MemcachedDoor
 from door_python import PythonDoor
 from model import Failure, Model, Request
 
-DOORS = {door.name: door for door in (LibraryDoor, PythonDoor, MemcachedDoor, HttpDoor)}
+DOORS = {door.name: door for door in (LibraryDoor, PythonDoor, door_go.GoDoor, MemcachedDoor, HttpDoor)}
 # These run once for each door; the others use all doors in one run.
 FOR_EACH_DOOR = (behaviour.thrift, behaviour.operations, behaviour.sizes, behaviour.batches, behaviour.flush,
                  behaviour_together.readers_beside_writers)
@@ -58,9 +59,9 @@ class Trial(contextlib.ExitStack):
         return self.others[name]
 
     def socket_drops(self):
-        """Datagrams that found a UDP socket of this process full."""
+        """Datagrams that found a UDP socket of the door's process full."""
         own = set()
-        for entry in os.scandir("/proc/self/fd"):
+        for entry in os.scandir(f"/proc/{self.door.pid}/fd"):
             with contextlib.suppress(OSError):
                 own.add(os.readlink(entry))
         with open("/proc/net/udp") as table:
@@ -97,6 +98,10 @@ def runs(only):
 
 
 def main(job):
+    if job["without_go"]:
+        del DOORS["go"]
+    elif not os.path.exists(door_go.PROGRAM):
+        sys.exit(f"there is no {door_go.PROGRAM}: run 'make shapes-tools', or pass --without-go")
     cluster = Cluster(job["shape"], job["deadline"])
     chosen = list(runs(job["only"]))
     if not chosen:
