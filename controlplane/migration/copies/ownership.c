@@ -201,6 +201,9 @@ void ownership_run(struct replica_manager *manager, struct replica *replica)
 			cluster_ask_voters(manager->options.cluster);
 		return;
 	}
+	/* A running node gets a new generation if it outbids an earlier process. The table then refuses claims of its former instance. */
+	if (proposal->is_take)
+		proposal->next.owner = manager->self;
 	proposal->may_be_decided = true;
 	cluster_propose(manager->options.cluster,
 			&(struct table_command){ .verb = choose_verb(manager, replica),

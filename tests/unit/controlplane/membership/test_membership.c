@@ -757,7 +757,7 @@ static void test_those_who_left_are_forgotten_in_time(void)
 	end();
 }
 
-static void test_an_outdated_absence_is_told_when_it_bars_an_instance(void)
+static void test_an_outdated_absence_is_told_to_a_member_that_has_missed_it(void)
 {
 	struct node left = node_of(2, 5, 1, 1);
 
@@ -770,6 +770,8 @@ static void test_an_outdated_absence_is_told_when_it_bars_an_instance(void)
 	hear_node(&left);
 	CU_ASSERT_PTR_NULL(action(MEMBERSHIP_SPREAD_RECORD));
 	hear(2, 4, 1, 1);
+	CU_ASSERT_PTR_NOT_NULL(action(MEMBERSHIP_SPREAD_RECORD));
+	hear(2, 5, 1, 0); /* The sender has missed only the leave. */
 	CU_ASSERT_PTR_NOT_NULL(action(MEMBERSHIP_SPREAD_RECORD));
 	CU_ASSERT_EQUAL(state_of(2), MEMBER_LEFT);
 	hear(3, 4, 1, 1);
@@ -1042,7 +1044,7 @@ int main(void)
 		UNIT_TEST(test_what_a_stop_has_lost_is_remembered),
 		UNIT_TEST(test_no_loss_is_guessed_for_a_node_with_snapshots),
 		UNIT_TEST(test_those_who_left_are_forgotten_in_time),
-		UNIT_TEST(test_an_outdated_absence_is_told_when_it_bars_an_instance),
+		UNIT_TEST(test_an_outdated_absence_is_told_to_a_member_that_has_missed_it),
 		UNIT_TEST(test_a_stopped_member_is_kept),
 		UNIT_TEST(test_members_that_are_gone_do_not_displace_each_other),
 		UNIT_TEST(test_only_the_age_of_the_same_absence_is_taken),

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A running node hears of an earlier process of its own whose clock was ahead, and takes a later generation. The others then treat it as
+ * a new process, although it goes on with its copies and its moves.
+ */
+#include "controlplane/migration/copies/manager_state.h"
+#include "tests/simulation/cluster_scenes.h"
+
+static void outbid(struct sim *sim, uint32_t index)
+{
+	static struct membership_actions actions;
+	struct node earlier = *cluster_self(cluster_at(sim, index));
+
+	earlier.generation++;
+	membership_step((struct membership *)cluster_members(cluster_at(sim, index)),
+			migrator_manager(sim->servers[index].node->migrator)->now_ms,
+			&(struct membership_event){ .kind = MEMBERSHIP_RECORD, .node = &earlier },
+			&actions);
+	CU_ASSERT(cluster_self(cluster_at(sim, index))->generation > earlier.generation);
+}
+
+static uint32_t find_backup(const struct sim *sim)
+{
+	return cluster_entry(cluster_at(sim, 1), 0)->backups[0].id == sim_node_id(1) ? 1 : 2;
+}
+
+static bool is_backup_about_to_claim(struct sim *sim)
+{
+	return !replica_is(
+		&migrator_manager(sim->servers[find_backup(sim)].node->migrator)->replica[0],
+		MANAGER_FOLLOWING);
+}
+
+/* The backup is cut off, so its claim is not committed before its generation changes. */
+SCENE(a_claim_goes_on_in_a_new_generation, .copies = 2, .node_count = 3, .partition_count = 1)
+{
+	uint32_t backup;
+
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	backup = find_backup(sim);
+	sim_crash_node(sim, 0);
+	CU_ASSERT_FATAL(sim_run_for(sim, 10 * SECOND_US, is_backup_about_to_claim));
+	sim_cut_group_off(sim, 1u << backup);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT_FATAL(
+		replica_is(&migrator_manager(sim->servers[backup].node->migrator)->replica[0],
+			   MANAGER_CLAIMING));
+	outbid(sim, backup);
+	sim_mend(sim);
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[backup].node, 0));
+}
+
+struct moment {
+	uint32_t node;
+	uint64_t after_us;
+};
+
+static void outbid_in_a_move(void *context, struct sim *sim)
+{
+	const struct moment *moment = context;
+
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT_FATAL(sim_order(sim, 3, 0));
+	sim_run_for(sim, moment->after_us, NULL);
+	outbid(sim, moment->node);
+	/* A node that has the only copy loses it, as in a restart. */
+	sim->is_given_up[0] = sim->options.copies == 1;
+	sim_run_for(sim, SECOND_US, NULL);
+}
+
+/* The simulator demands in the end that the partition is served, and with two copies that no write is lost. */
+static void a_move_ends_if_one_end_takes_a_new_generation(void)
+{
+	for (uint32_t i = 0; i < 4 * 24; i++) {
+		struct moment moment = { i % 2 ? 3 : 0, i / 4 * 500 };
+
+		run(&(struct sim_options){ .seed = 1,
+					   .copies = 1 + i / 2 % 2,
+					   .node_count = 4,
+					   .partition_count = 1,
+					   .script = &(struct sim_script){ .run = outbid_in_a_move,
+									   .context = &moment } });
+	}
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_claim_goes_on_in_a_new_generation),
+		UNIT_TEST(a_move_ends_if_one_end_takes_a_new_generation),
+		{ 0 },
+	};
+
+	unit_eal_init();
+	return unit_run("generations", tests);
+}
