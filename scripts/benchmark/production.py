@@ -46,13 +46,14 @@ ELAPSED = "elapsed_"  # This begins the names of the times between two answers.
 HEADINGS = "nodes", "workers", "request", "Valkey, µs", "cluster clients", "standalone clients"
 
 
-def rounds_of(run: Run, loads: Mapping[str, contextlib.AbstractContextManager[Turn]]) -> list[dict[str, dict[str, float]]]:
+def rounds_of(run: Run, loads: Mapping[str, contextlib.AbstractContextManager[Turn]],
+              seconds: float = SECONDS) -> list[dict[str, dict[str, float]]]:
     """Returns the figures of each load in each round. Every other round has the opposite order."""
     with contextlib.ExitStack() as stack:
         turns = {name: stack.enter_context(load) for name, load in loads.items()}
         for turn in turns.values():
             turn(WARM_S)
-        rounds = [{name: turns[name](run.seconds_given or SECONDS) for name in list(turns)[::(-1) ** at]} for at in range(run.rounds)]
+        rounds = [{name: turns[name](run.seconds_given or seconds) for name in list(turns)[::(-1) ** at]} for at in range(run.rounds)]
     return rounds
 
 

@@ -22,7 +22,7 @@ def tcp_load(build: pathlib.Path, options: Mapping[str, object]) -> list[str]:
 
 
 @contextlib.contextmanager
-def connected(argv: Sequence[str]) -> Iterator[Turn]:
+def connected(argv: Sequence[str], last_arguments: Sequence[str] = ("-",)) -> Iterator[Turn]:
     """The clients stay connected between their turns, so no handshake is measured."""
     def turn(what: float | str) -> dict[str, float]:
         assert process.stdin and process.stdout
@@ -31,5 +31,6 @@ def connected(argv: Sequence[str]) -> Iterator[Turn]:
             raise Failed(f"{' '.join(argv)}\n{line.decode(errors='replace')}")
         return dict(json.loads(line))
 
-    with subprocess.Popen([*argv, "-"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, bufsize=0) as process:
+    with subprocess.Popen([*argv, *last_arguments], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          bufsize=0) as process:
         yield turn
