@@ -32,7 +32,7 @@ count_through_faults() {
 	build_go_client
 	# shellcheck disable=SC2034 # production_form reads it
 	PRODUCTION_HOSTS=(a b c d)
-	production_form --set data.workers="$1"
+	production_form --set data.workers="$1" --set node.memory_max=3G
 	client_start go "$GO_CLIENT" counters $GO_SERVERS "$2"
 	client_order go "at the start"
 	production_start d
