@@ -39,7 +39,7 @@ test_a_shape_agrees_with_the_model() {
 
 # The URL's host does not exist. Git takes a repository of this case instead, and may use nothing but files.
 test_the_page_is_true_with_a_prefix_and_a_module_from_git() {
-	local page=$TOP/docs/reference/go.md repository=$WORK/repositories/godwit.git scheme commands
+	local page=$TOP/docs/reference/go.md repository=$WORK/repositories/godwit.git commands
 	# ldconfig would change the machine's cache of libraries.
 	flock "$BUILD" make -s -C "$TOP" BUILD="${BUILD#"$TOP"/}" install-client-tls PREFIX="$WORK/prefix" LDCONFIG= >"$WORK/output" 2>&1 ||
 		fail "make install-client-tls"
@@ -51,11 +51,10 @@ test_the_page_is_true_with_a_prefix_and_a_module_from_git() {
 	(cd "$TOP" && cp -r --parents dataplane/client/go "$repository")
 	git -C "$repository" add .
 	git -C "$repository" -c user.name=test -c user.email=test commit -qm "the package"
-	# With GIT_ALLOW_PROTOCOL=file, the scheme that Go chooses depends on its release.
-	for scheme in git https; do
-		git config --global --add "url.file://$WORK/repositories/.insteadOf" $scheme://git.invalid/team/
-	done
-	# Go leaves the suffix out when it calls git.
+	git config --global "url.file://$WORK/repositories/.insteadOf" https://git.invalid/team/
+	# Go takes only the protocols in GIT_ALLOW_PROTOCOL for secure, and would otherwise not offer git the URL with https.
+	export GOINSECURE=git.invalid
+	# Go 1.19 leaves the suffix out when it calls git.
 	ln -s godwit.git "${repository%.git}"
 
 	cd "$WORK" || exit
