@@ -171,6 +171,7 @@ func (c *Client) run(ctx context.Context, wanted *call) {
 		wanted.results[i].Err, hasWork = err, hasWork || err == nil
 	}
 	if hasWork {
+		wanted.isUrgent = others == 0 && isUrgent(ctx)
 		c.lockHandle().run(ctx, wanted, others == 0)
 	}
 }

@@ -13,3 +13,14 @@ func (c *Client) Sent() (count int) {
 	}
 	return count
 }
+
+// Watch returns how many sent calls wait at the first handle, and whether its socket is watched.
+func (c *Client) Watch() (waiting int, isWatched bool) {
+	h := c.handles[0]
+	h.lock.Lock()
+	defer h.lock.Unlock()
+	if !h.hasSender {
+		waiting = len(h.waiting)
+	}
+	return waiting, h.isWatched
+}

@@ -2,9 +2,8 @@
 
 // This file lets many goroutines use one handle of libgodwit, which has one socket.
 //
-// A caller enqueues its operations under the handle's lock, and then waits on a channel. The
-// handle's own goroutine waits in Go's network poller for a datagram or for the library's next
-// timer, collects the results, and wakes their callers. So nobody waits in C, and no thread blocks.
+// A caller enqueues its operations under the handle's lock, and then waits for their results in Go,
+// so no thread blocks. watch.go says who collects those results from the library.
 
 package godwit
 
@@ -12,16 +11,16 @@ package godwit
 #include <godwit.h>
 #include <stdlib.h>
 
-// The library copies the key and the value, so C keeps no pointer to Go's memory.
-static enum godwit_status enqueue(struct godwit *handle, struct godwit_operation operation, _GoString_ key,
-				  const char *value, size_t value_size, uint64_t ttl_ms, uint64_t tag)
+// The library copies the key and the value, so C keeps no pointer to Go's memory. The arguments are
+// single fields, because cgo would search a struct for such pointers at each call.
+static enum godwit_status enqueue(struct godwit *handle, uint64_t tag, uint32_t opcode, _GoString_ key,
+				  const char *value, size_t value_size, uint64_t version, uint64_t ttl_ms,
+				  bool has_initial, int64_t delta, int64_t initial)
 {
+	struct godwit_operation operation = { opcode, _GoStringPtr(key), _GoStringLen(key), value, value_size,
+					      version, 0, has_initial, delta, initial };
 	enum godwit_status status = godwit_operation_set_ttl(&operation, ttl_ms);
 
-	operation.key = _GoStringPtr(key);
-	operation.key_size = _GoStringLen(key);
-	operation.value = value;
-	operation.value_size = value_size;
 	if (status == GODWIT_OK)
 		godwit_enqueue(handle, &operation, 1, tag, &status);
 	return status;
@@ -31,12 +30,9 @@ import "C"
 
 import (
 	"context"
-	"errors"
-	"os"
 	"runtime"
 	"sort"
 	"sync"
-	"syscall"
 	"time"
 	"unsafe"
 )
@@ -48,10 +44,6 @@ const (
 	maxCallSize = 1 << indexBits
 	// A sender lets other goroutines run for about this long at most before it sends.
 	maxYieldTime = time.Millisecond
-	// While no call waits, the library gets this many turns on time, and then one in each
-	// idlePause. That is enough to renew a ticket, and cheap while the cluster is down.
-	maxIdleTurns = 200
-	idlePause    = time.Second
 	// One call of the library hands over at most this many results.
 	completionsAtOnce = 256
 )
@@ -63,7 +55,9 @@ type call struct {
 	results []Result
 	left    int   // This many operations have no result yet.
 	cause   error // This is the context's error once the caller has cancelled.
-	done    chan struct{}
+	// The context's deadline is too near for the caller to watch the socket.
+	isUrgent bool
+	done     chan struct{}
 
 	// A call of one operation keeps it here, so that it allocates nothing.
 	op     [1]Op
@@ -79,9 +73,6 @@ func (c *call) release() {
 
 type handle struct {
 	cluster *cluster
-	// This is a duplicate of the library's socket, which is only waited for.
-	socket  *os.File
-	stopped chan struct{}
 
 	// The lock protects the fields below. The library allows one thread at a time.
 	lock       sync.Mutex
@@ -91,70 +82,34 @@ type handle struct {
 	lastNumber uint64
 	waiting    map[uint64]*call
 	cancelled  []C.uint64_t // These tags go to the library with the next send.
-	wakeAt     time.Time    // This is the socket's read deadline, or zero.
-	idleTurns  int
 	// These are in C's memory. cgo would otherwise check each of them at each call.
 	completions []C.struct_godwit_completion
+	watcher
 }
 
 // startHandle takes over a handle of the library, and closes it on failure.
 func startHandle(from *cluster, native *C.struct_godwit) (*handle, error) {
-	fd, _, errno := syscall.Syscall(syscall.SYS_FCNTL, uintptr(C.godwit_fd(native)), syscall.F_DUPFD_CLOEXEC, 0)
-	if errno != 0 {
-		C.godwit_close(native)
-		return nil, errno
-	}
-	h := &handle{cluster: from, native: native, socket: os.NewFile(fd, "godwit"),
-		stopped: make(chan struct{}), waiting: map[uint64]*call{}}
-	raw, err := h.socket.SyscallConn()
-	if err == nil {
-		err = h.socket.SetReadDeadline(time.Time{}) // This fails if the poller has not taken the socket.
-	}
-	if err != nil {
-		h.socket.Close()
+	h := &handle{cluster: from, native: native, waiting: map[uint64]*call{}}
+	if err := h.openWatcher(int(C.godwit_fd(native))); err != nil {
 		C.godwit_close(native)
 		return nil, err
 	}
 	memory := C.malloc(completionsAtOnce * C.sizeof_struct_godwit_completion)
 	h.completions = unsafe.Slice((*C.struct_godwit_completion)(memory), completionsAtOnce)
-	go h.serve(raw)
+	h.lock.Lock()
+	defer h.lock.Unlock()
+	h.plan()
 	return h, nil
 }
 
-// serve is the handle's goroutine. It ends when the socket is closed.
-func (h *handle) serve(socket syscall.RawConn) {
-	defer close(h.stopped)
-	turn := func(isDue bool) {
-		h.lock.Lock()
-		defer h.lock.Unlock()
-		if h.isClosed {
-			return
-		}
-		if isDue {
-			h.setWake(time.Time{})
-			h.idleTurns++
-		}
-		h.collect()
-		h.planWake()
-	}
-	onReadable := func(uintptr) bool {
-		turn(false)
-		return false
-	}
-	for errors.Is(socket.Read(onReadable), os.ErrDeadlineExceeded) {
-		turn(true)
-	}
-}
-
-// close ends all calls, each with its true outcome, and waits for the handle's goroutine.
+// close ends all calls, each with its true outcome, and waits until nobody uses the handle.
 func (h *handle) close() {
 	h.lock.Lock()
 	h.isClosed = true
 	C.godwit_cancel(h.native)
 	h.collect()
 	h.lock.Unlock()
-	h.socket.Close()
-	<-h.stopped
+	h.closeWatcher()
 	C.godwit_close(h.native)
 	C.free(unsafe.Pointer(&h.completions[0]))
 }
@@ -167,7 +122,14 @@ func (h *handle) run(ctx context.Context, c *call, isAlone bool) {
 		h.lock.Unlock()
 		return
 	}
-	h.send(isAlone)
+	h.wasAlone = isAlone
+	if isAlone && !h.isWatched && !c.isUrgent {
+		h.beginWatch(c)
+		h.send(isAlone)
+		h.watch()
+	} else {
+		h.send(isAlone)
+	}
 	h.lock.Unlock()
 	select {
 	case <-c.done:
@@ -211,8 +173,10 @@ func (h *handle) enqueue(c *call) uint64 {
 		if len(op.Value) > 0 {
 			value = (*C.char)(unsafe.Pointer(&op.Value[0]))
 		}
-		code := C.enqueue(h.native, op.encode(), op.Key, value, C.size_t(len(op.Value)),
-			C.uint64_t(milliseconds(op.TTL)), tagOf(h.lastNumber, index))
+		opcode, delta := op.encode()
+		code := C.enqueue(h.native, tagOf(h.lastNumber, index), C.uint32_t(opcode), op.Key, value, C.size_t(len(op.Value)),
+			C.uint64_t(op.Version), C.uint64_t(milliseconds(op.TTL)), kinds[op.Kind].takes&hasInitial != 0,
+			C.int64_t(delta), C.int64_t(op.Initial))
 		if code == C.GODWIT_OK {
 			c.left++
 		} else {
@@ -250,7 +214,7 @@ func (h *handle) send(isAlone bool) {
 	} else {
 		C.godwit_flush(h.native)
 	}
-	h.planWake()
+	h.plan()
 }
 
 // collect lets the library cancel, receive and send, and hands all results to their calls.
@@ -307,22 +271,7 @@ func (h *handle) errorOf(op *Op, code status, cause error) error {
 	return err
 }
 
-// planWake makes sure that the handle's goroutine wakes when the library has something to do. It
-// never postpones the timer, because changing it for each call costs more than a needless turn.
-func (h *handle) planWake() {
-	wait := time.Duration(C.godwit_timeout_ms(h.native)) * time.Millisecond
-	if len(h.waiting) > 0 || wait < 0 || wait > idlePause {
-		h.idleTurns = 0
-	} else if h.idleTurns >= maxIdleTurns {
-		wait = idlePause
-	}
-	// The library rounds up to milliseconds, so a smaller difference means the same time.
-	if at := time.Now().Add(wait); wait >= 0 && (h.wakeAt.IsZero() || h.wakeAt.Sub(at) > time.Millisecond) {
-		h.setWake(at)
-	}
-}
-
-func (h *handle) setWake(at time.Time) {
-	h.wakeAt = at
-	_ = h.socket.SetReadDeadline(at) // startHandle has seen that this socket takes deadlines.
+// dueIn returns the time after which the library needs a turn. It is negative if it needs none.
+func (h *handle) dueIn() time.Duration {
+	return time.Duration(C.godwit_timeout_ms(h.native)) * time.Millisecond
 }

@@ -166,18 +166,15 @@ func (op *Op) check() error {
 	return nil
 }
 
-// encode returns the operation for libgodwit, but without its key, its value and its TTL.
-func (op *Op) encode() C.struct_godwit_operation {
-	kind := &kinds[op.Kind]
-	native := C.struct_godwit_operation{opcode: kind.opcode, version: C.uint64_t(op.Version),
-		has_initial: kind.takes&hasInitial != 0, delta: C.int64_t(op.Delta), initial: C.int64_t(op.Initial)}
-	if op.Flags != 0 {
-		native.opcode, native.delta = kind.withFlags, C.int64_t(op.Flags)
+// encode returns the opcode and the delta for libgodwit, which passes client flags in the delta.
+func (op *Op) encode() (opcode uint32, delta int64) {
+	switch {
+	case op.KeepTTL:
+		return C.GODWIT_OP_CAS_KEEP_TTL, int64(op.Flags)
+	case op.Flags != 0:
+		return kinds[op.Kind].withFlags, int64(op.Flags)
 	}
-	if op.KeepTTL {
-		native.opcode = C.GODWIT_OP_CAS_KEEP_TTL
-	}
-	return native
+	return kinds[op.Kind].opcode, op.Delta
 }
 
 // decode copies the result of an operation out of the library's memory. It leaves Err unset.

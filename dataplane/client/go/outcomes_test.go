@@ -57,6 +57,50 @@ func TestAWriteThatWasSentIsUnknown(t *testing.T) {
 	}
 }
 
+// After some calls that were alone, the next caller watches the socket itself.
+func TestACallThatIsAloneIsInterruptedToo(t *testing.T) {
+	for _, cause := range []error{context.Canceled, godwit.ErrClosed} {
+		c := openWithSession(t, godwit.Options{})
+		waitUntil(t, "nobody watches the socket", func() bool {
+			must(c.Get(ctx, "n"))
+			_, isWatched := c.Watch()
+			return !isWatched
+		})
+		resume := stopNode(t)
+		cancellable, cancel := context.WithCancel(ctx)
+		defer cancel()
+		read := start(func() error { return errorOf(c.Get(cancellable, "n")) })
+		for c.Sent() == 0 {
+			runtime.Gosched()
+		}
+		if cause == context.Canceled {
+			cancel()
+		} else {
+			c.Close()
+		}
+		is(t, <-read, cause)
+		resume()
+	}
+}
+
+// Each of two goroutines is alone now and then, so the watch keeps changing hands.
+func TestSomebodyWatchesWhileACallWaits(t *testing.T) {
+	c := openWithSession(t, godwit.Options{})
+	work := func() error {
+		for i := 0; i < 3000; i++ {
+			must(c.Get(ctx, "n"))
+			if waiting, isWatched := c.Watch(); waiting > 0 && !isWatched {
+				return errors.New("a result would wait for the timer")
+			}
+			time.Sleep(time.Duration(rand.Intn(2)*rand.Intn(100)) * time.Microsecond)
+		}
+		return nil
+	}
+	other := start(work)
+	is(t, work(), nil)
+	is(t, <-other, nil)
+}
+
 func TestTheTimeoutEndsACallWithoutADeadline(t *testing.T) {
 	c := openWithSession(t, godwit.Options{Timeout: time.Second})
 	stopNode(t)
