@@ -38,14 +38,17 @@ static uint32_t number_of(const struct sim_key *key, const struct snapshot_recor
 	return (uint32_t)strtoul(text, NULL, 10);
 }
 
-/* An item counts once a client knows of it. Before that, a backup that lacks it may take the partition over. */
-static void note_item(const struct sim *sim, struct sim_disk *disk,
+/* An item counts once a client knows of it. Before that, a backup that lacks it may take the partition over. The former owner may
+ * still save that item when the clients have gone past its number, although no client was ever told of it.
+ */
+static void note_item(const struct sim *sim, struct sim_disk *disk, uint32_t epoch,
 		      const struct snapshot_record *record)
 {
 	uint32_t index = find_key(&sim->history, record), number;
 	const struct sim_key *key = &sim->history.keys[index];
 
-	if (index == sim->history.key_count)
+	if (index == sim->history.key_count || (epoch < disk->successor_epoch[key->partition] &&
+						record->version > disk->successor_versions[index]))
 		return;
 	number = number_of(key, record);
 	if (number <= (key->is_counter ? key->least : key->floor))
@@ -59,7 +62,7 @@ static void note_section(const struct sim *sim, struct sim_disk *disk,
 
 	for (size_t offset = 0; snapshot_record_next(contents, size, &offset, &record);) {
 		if (record.version > row->flushed)
-			note_item(sim, disk, &record);
+			note_item(sim, disk, row->epoch, &record);
 	}
 }
 
@@ -219,8 +222,26 @@ static void forget_files_of_orphan(struct sim *sim, uint32_t index, uint32_t par
 	}
 }
 
+static void note_successor(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch)
+{
+	sim->servers[index].disk->successor_epoch[partition] = 0;
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		struct sim_disk *disk = sim->servers[i].disk;
+
+		if (i == index || disk->successor_epoch[partition] != 0)
+			continue;
+		disk->successor_epoch[partition] = epoch;
+		for (uint32_t key = 0; key < sim->history.key_count; key++) {
+			if (sim->history.keys[key].partition == partition)
+				disk->successor_versions[key] = version_at(sim->servers[index].node,
+									   &sim->history.keys[key]);
+		}
+	}
+}
+
 void sim_check_saved(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch)
 {
+	note_successor(sim, index, partition, epoch);
 	if (sim->options.is_cache && sim->history.fates[partition].is_orphan)
 		forget_files_of_orphan(sim, index, partition);
 	for (uint32_t key = 0; key < sim->history.key_count; key++) {

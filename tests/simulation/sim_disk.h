@@ -56,6 +56,9 @@ struct sim_disk {
 	/* For sim_checks_saved.c: */
 	struct sim_version saved[SIM_KEY_MAX]; /* the last item of each key that was saved here */
 	uint32_t epoch_min[SIM_PARTITION_MAX]; /* items saved in earlier epochs do not count */
+	/* Another node began this epoch after this one had served, with these versions of the keys. It is 0 while this one is the latest. */
+	uint32_t successor_epoch[SIM_PARTITION_MAX];
+	uint64_t successor_versions[SIM_KEY_MAX];
 	bool had_row[SIM_PARTITION_MAX];       /* a file on this disk has had the partition */
 	uint32_t removed;                      /* nodes (bits) that this one sees as removed */
 };
