@@ -59,6 +59,7 @@ struct godwit {
 	uint64_t retry_interval_us;
 	uint32_t in_flight_max;
 	uint32_t pending_max;
+	uint32_t early_us; /* New operations get this. */
 
 	struct client_socket socket;
 	struct client_joiner *joiner;
@@ -111,6 +112,15 @@ struct godwit {
 	uint32_t spare_count;
 	struct client_operation *spares[CLIENT_SPARES_MAX];
 };
+
+static inline bool client_has_time(const struct godwit *client,
+				   const struct client_operation *operation,
+				   struct client_demand demand)
+{
+	return operation->deadline_us >=
+	       client->now_us + operation->early_us +
+		       client_demand_us(demand, client->timeout_us - operation->early_us);
+}
 
 /* godwit_open() in a world of the caller's. */
 enum godwit_status client_open(struct godwit **client, const char *seeds,

@@ -50,6 +50,7 @@ struct client_operation {
 	uint32_t redirect_count;
 	uint64_t not_before_us; /* in the list of those that wait for a route */
 	uint64_t deadline_us;
+	uint32_t early_us; /* The caller gives up this long before the deadline. */
 	godwit_callback *callback;
 	void *context;
 	struct client_query *query;       /* the write that it asks about, or NULL */

@@ -46,7 +46,8 @@ static uint64_t expected_us_of(const struct client_overload *overload,
 static void adjust_limit(struct client_overload *overload, struct client_round_trip *trip,
 			 const struct client_served *reply)
 {
-	const uint64_t delay_us_max = overload->timeout_us / DELAY_SHARE << reply->has_write;
+	const uint64_t delay_us_max = (overload->timeout_us - reply->early_us) / DELAY_SHARE
+				      << reply->has_write;
 	const uint64_t due_us = reply->first_sent_us + trip->base_us;
 	const uint64_t delay_us = MAX(reply->missing_us, due_us) - due_us;
 

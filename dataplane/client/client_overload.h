@@ -12,7 +12,8 @@
  *
  * An operation needs a little more than the measured round trip, and at most half of the time-out,
  * so a new one is always timely. A late one keeps its deadline. It thus waits through a failover,
- * and a batch that fits its time-out is sent whole.
+ * and a batch that fits its time-out is sent whole. If a caller has said that it gives up earlier,
+ * all of this counts its shorter time in place of the time-out.
  *
  * Many handles together could still build a long queue at the node, where nothing can be taken
  * back. So each session also limits its unanswered requests, by the node's delay and its refusals.
@@ -24,10 +25,15 @@
 #include <stdint.h>
 #include <sys/param.h>
 
-/* Late operations that a busy node had no room for are the excess of an overload. They need the
- * time-out divided by this in addition, so that the end of an overload leaves no write in doubt.
- */
-#define CLIENT_EXCESS_SHARE 8u
+/* These margins count eighths of the time-out. */
+enum client_margin {
+	CLIENT_MARGIN_LATE,
+	/* Late operations that a busy node had no room for are the excess of an overload. With this
+	 * margin, the end of an overload leaves no write in doubt.
+	 */
+	CLIENT_MARGIN_EXCESS,
+	CLIENT_MARGIN_TIMELY,
+};
 
 /* A handle remembers an excess for one time-out. A new partition map may send those operations to
  * other sessions, which have measured no delay yet, and get them from all handles at once.
@@ -64,16 +70,18 @@ static inline bool client_duration_note(struct client_duration *duration, uint64
 	return true;
 }
 
-/* Returns the time that an operation must have left to be sent at all. */
-static inline uint64_t client_overload_needed_us(uint64_t expected_us, uint64_t timeout_us)
-{
-	return MIN(expected_us + expected_us / 4, timeout_us / 2);
-}
+/* This says how much time an operation must have left: what it needs, and a margin. */
+struct client_demand {
+	/* A request or a transfer is expected to take this long. */
+	uint64_t expected_us;
+	enum client_margin margin;
+};
 
-/* Returns the time that an operation must have left to be timely. */
-static inline uint64_t client_overload_timely_us(uint64_t expected_us, uint64_t timeout_us)
+/* Returns that time for an operation whose caller waits 'patience_us' in all. */
+static inline uint64_t client_demand_us(struct client_demand demand, uint64_t patience_us)
 {
-	return client_overload_needed_us(expected_us, timeout_us) + timeout_us / 4;
+	return MIN(demand.expected_us + demand.expected_us / 4, patience_us / 2) +
+	       patience_us / 8 * demand.margin;
 }
 
 struct client_round_trip {
@@ -120,6 +128,8 @@ struct client_served {
 	 */
 	uint64_t missing_us;
 	uint64_t now_us;
+	/* The request's callers give up this long before the time-out. */
+	uint32_t early_us;
 };
 
 /* Adjusts the limit to a new sample. Only client_overload_on_served() calls it. */

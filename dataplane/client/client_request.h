@@ -46,6 +46,7 @@ struct client_request {
 	uint64_t orphaned_us;   /* when its silent node was first missing from the map; 0 = never */
 	uint64_t sent_us;       /* the last one */
 	uint64_t due_us;        /* WAITING, ORPHAN; CLIENT_FOREVER = the next session decides */
+	uint32_t early_us;      /* the least of its operations */
 	bool has_value;         /* in its reply */
 	bool has_write;
 	bool is_fence;
@@ -67,11 +68,11 @@ struct client_request {
 
 /* Takes as many operations from the front of the owner's queue as fit one datagram into a new
  * request in the outbox, numbered by the carrier's next sequence. Operations that can fit none end
- * with GODWIT_TOO_LARGE. It stops at an operation whose deadline is before 'earliest_us', unless
+ * with GODWIT_TOO_LARGE. It stops at an operation that has less time than 'demand' says, unless
  * that continues earlier work. False: no request was made.
  */
 bool client_request_build(struct godwit *client, struct client_session *owner,
-			  struct client_session *carrier, uint64_t earliest_us);
+			  struct client_session *carrier, struct client_demand demand);
 
 /* Sends the outbox as far as the kernel takes it. */
 void client_request_flush(struct godwit *client);

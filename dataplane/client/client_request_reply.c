@@ -388,6 +388,7 @@ static void note_load(const struct godwit *client, const struct client_request *
 	const struct client_served served = { .has_write = request->has_write,
 					      .outstanding = session->outstanding,
 					      .first_sent_us = request->first_sent_us,
+					      .early_us = request->early_us,
 					      .missing_us = client->drained_us,
 					      .now_us = client->now_us };
 

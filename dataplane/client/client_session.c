@@ -266,13 +266,14 @@ static void probe(struct godwit *client, struct client_session *session,
 /* Moves the late operations at the front of the queue behind the timely ones. They keep their order,
  * and come before those that were late earlier, which have even less time.
  */
-static void put_late_behind(struct client_session *session, uint64_t timely_us)
+static void put_late_behind(const struct godwit *client, struct client_session *session,
+			    struct client_demand timely)
 {
 	struct client_operation *const earlier = session->first_late;
 	struct client_operation *first;
 
 	while ((first = TAILQ_FIRST(&session->queue)) != session->first_late &&
-	       first->deadline_us < timely_us && !client_operation_continues(first)) {
+	       !client_has_time(client, first, timely) && !client_operation_continues(first)) {
 		TAILQ_REMOVE(&session->queue, first, list_link);
 		if (earlier)
 			TAILQ_INSERT_BEFORE(earlier, first, list_link);
@@ -290,8 +291,8 @@ static bool finds_excess(const struct godwit *client, const struct client_sessio
 			 const struct client_session *carrier)
 {
 	return TAILQ_FIRST(&session->queue) != session->first_late && carrier->losses_in_row == 0 &&
-	       TAILQ_LAST(&session->queue, client_operation_list)->deadline_us <
-		       client->now_us + client->timeout_us / CLIENT_EXCESS_SHARE &&
+	       !client_has_time(client, TAILQ_LAST(&session->queue, client_operation_list),
+				(struct client_demand){ 0, CLIENT_MARGIN_EXCESS }) &&
 	       !can_send(client, session, carrier);
 }
 
@@ -300,27 +301,24 @@ static bool send_next(struct godwit *client, struct client_session *session,
 		      struct client_session *carrier)
 {
 	const bool has_excess = client->now_us < client->excess.until_us;
-	const uint64_t expected_us =
-		MAX(carrier->overload.expected_us, has_excess ? client->excess.expected_us : 0);
-	uint64_t earliest_us =
-		client->now_us + client_overload_timely_us(expected_us, client->timeout_us);
+	struct client_demand demand = { MAX(carrier->overload.expected_us,
+					    has_excess ? client->excess.expected_us : 0),
+					CLIENT_MARGIN_TIMELY };
 	struct client_operation *first;
 
-	put_late_behind(session, earliest_us);
+	put_late_behind(client, session, demand);
 	if (!can_send(client, session, carrier))
 		return false;
 	first = TAILQ_FIRST(&session->queue);
 	if (first == session->first_late)
-		earliest_us = client->now_us +
-			      client_overload_needed_us(expected_us, client->timeout_us) +
-			      (has_excess ? client->timeout_us / CLIENT_EXCESS_SHARE : 0);
-	if (first->deadline_us < earliest_us && !client_operation_continues(first)) {
+		demand.margin = has_excess ? CLIENT_MARGIN_EXCESS : CLIENT_MARGIN_LATE;
+	if (!client_has_time(client, first, demand) && !client_operation_continues(first)) {
 		client_complete_later(client, first,
 				      first->refusal != GODWIT_OK ? first->refusal
 								  : GODWIT_TIMEOUT);
 		return true;
 	}
-	if (!client_request_build(client, session, carrier, earliest_us))
+	if (!client_request_build(client, session, carrier, demand))
 		return false;
 	if (session->first_late && finds_excess(client, session, carrier))
 		client->excess = (struct client_excess){ client->now_us + client->timeout_us,

@@ -521,6 +521,12 @@ GODWIT_API size_t godwit_collect(struct godwit *client, struct godwit_completion
  */
 GODWIT_API void godwit_cancel_tags(struct godwit *client, const uint64_t *tags, size_t count);
 
+/* Says that the caller will cancel the operations that it submits from now on after this time, or with 0 that it waits for timeout_ms.
+ * In an overload, the handle then sends those that can still succeed in that time, and may end others early with GODWIT_TIMEOUT.
+ * The call cancels nothing itself.
+ */
+GODWIT_API void godwit_set_patience(struct godwit *client, uint32_t patience_ms);
+
 /* ---- the cluster ---- */
 
 /* Returns whether a node of another cluster has answered within the last timeout_ms, which may be the cause of a GODWIT_NO_SERVER or a

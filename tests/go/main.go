@@ -29,11 +29,11 @@ var (
 
 func main() {
 	modes := map[string]func(servers, argument string){
-		"counters": counters, "door": door, "flat": flat, "refusals": refusals, "steady": steady,
+		"counters": counters, "door": door, "flat": flat, "overload": overload, "refusals": refusals, "steady": steady,
 	}
 	words := append(os.Args[1:], "")
 	if len(words) < 3 || modes[words[0]] == nil {
-		fail("usage: go_client counters|door|flat|refusals|steady SERVERS [ARGUMENT]")
+		fail("usage: go_client counters|door|flat|overload|refusals|steady SERVERS [ARGUMENT]")
 	}
 	modes[words[0]](words[1], words[2])
 }

@@ -25,4 +25,11 @@ test_a_wrong_secret_a_missing_right_and_a_full_store_change_nothing() {
 	in_net hub "$GO_CLIENT" refusals $GO_SERVERS "$WORK/secrets"
 }
 
+test_short_deadlines_get_answers_in_an_overload() {
+	build_go_client
+	production_form
+	in_net hub tc qdisc add dev data root tbf rate 4mbit burst 16k latency 1s
+	in_net hub "$GO_CLIENT" overload $GO_SERVERS
+}
+
 run_tests

@@ -11,6 +11,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Client is a client of one cluster. Any number of goroutines may use it at once. Open makes one.
@@ -171,9 +172,22 @@ func (c *Client) run(ctx context.Context, wanted *call) {
 		wanted.results[i].Err, hasWork = err, hasWork || err == nil
 	}
 	if hasWork {
-		wanted.isUrgent = others == 0 && isUrgent(ctx)
+		wanted.patience = c.patienceOf(ctx)
 		c.lockHandle().run(ctx, wanted, others == 0)
 	}
+}
+
+// patienceOf is positive even if the deadline has just passed, because 0 means none to the library.
+func (c *Client) patienceOf(ctx context.Context) time.Duration {
+	patience := c.cluster.options.Timeout
+	if deadline, hasOne := ctx.Deadline(); hasOne {
+		if left := time.Until(deadline); left <= 0 {
+			patience = time.Nanosecond
+		} else if left < patience {
+			patience = left
+		}
+	}
+	return patience
 }
 
 // admit counts as many operations as pending as the limit allows. It also returns how many others are.

@@ -36,8 +36,7 @@ type Options struct {
 	Login *Login
 
 	// Timeout is the time after which an operation fails, even if its context allows more. The
-	// default is 1 s, and 8 s outlast a failover. In an overload, the client uses it to decide
-	// what is still worth sending, so keep it no longer than the usual deadline of your contexts.
+	// default is 1 s, and 8 s outlast a failover.
 	Timeout time.Duration
 
 	// ConnectTimeout is how long Open waits for a node. The default is 3 s.

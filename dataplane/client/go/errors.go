@@ -28,7 +28,7 @@ var (
 	// that datagram for them until their Options.Timeout.
 	ErrOutcomeUnknown = errors.New("outcome unknown")
 	// ErrUnavailable means that the cluster has not served the operation within Options.Timeout,
-	// or that the client could not take it. It is safe to repeat the operation.
+	// or that an overload left no chance for it in its time. It is safe to repeat the operation.
 	ErrUnavailable = errors.New("unavailable")
 	// ErrTooFewCopies means that fewer copies of the key are in step than cluster.copies_min
 	// demands for a write. The error also matches ErrUnavailable.
@@ -128,7 +128,7 @@ var failures = map[status]struct {
 	C.GODWIT_TOO_FEW_COPIES:   {ErrTooFewCopies, checkAdvice},
 	C.GODWIT_DENIED:           {ErrDenied, "set Options.Login to a user who has this right and this key"},
 	C.GODWIT_UNKNOWN:          {ErrOutcomeUnknown, "repeat it only if it may be executed twice"},
-	C.GODWIT_TIMEOUT:          {ErrUnavailable, "try again, or raise Options.Timeout"},
+	C.GODWIT_TIMEOUT:          {ErrUnavailable, "try again, or allow more time"},
 	C.GODWIT_NO_SERVER:        {ErrUnavailable, "check that godwitd runs at this address, and that its UDP ports can be reached"},
 	C.GODWIT_INVALID_ARGUMENT: {ErrInvalid, "give up to 16 servers as HOST, HOST:PORT or [IPV6]:PORT, with names that have an address"},
 	C.GODWIT_NO_MEMORY:        {ErrUnavailable, "give this process more memory"},

@@ -55,8 +55,8 @@ type call struct {
 	results []Result
 	left    int   // This many operations have no result yet.
 	cause   error // This is the context's error once the caller has cancelled.
-	// The context's deadline is too near for the caller to watch the socket.
-	isUrgent bool
+	// This is the time that the context leaves, and at most Options.Timeout.
+	patience time.Duration
 	done     chan struct{}
 
 	// A call of one operation keeps it here, so that it allocates nothing.
@@ -80,6 +80,7 @@ type handle struct {
 	isClosed   bool
 	hasSender  bool
 	lastNumber uint64
+	patienceMs uint64 // The library was last told this.
 	waiting    map[uint64]*call
 	cancelled  []C.uint64_t // These tags go to the library with the next send.
 	// These are in C's memory. cgo would otherwise check each of them at each call.
@@ -123,7 +124,7 @@ func (h *handle) run(ctx context.Context, c *call, isAlone bool) {
 		return
 	}
 	h.wasAlone = isAlone
-	if isAlone && !h.isWatched && !c.isUrgent {
+	if isAlone && !h.isWatched && c.patience > 2*maxCallerWatch {
 		h.beginWatch(c)
 		h.send(isAlone)
 		h.watch()
@@ -160,6 +161,10 @@ func tagOf(number uint64, index int) C.uint64_t {
 // enqueue gives the library each operation that has no error yet, and returns the call's number.
 func (h *handle) enqueue(c *call) uint64 {
 	h.lastNumber++
+	if ms := milliseconds(c.patience); ms != h.patienceMs && !h.isClosed {
+		h.patienceMs = ms
+		C.godwit_set_patience(h.native, C.uint32_t(ms))
+	}
 	for index := range c.ops {
 		op, result := &c.ops[index], &c.results[index]
 		if result.Err != nil {

@@ -11,7 +11,6 @@
 package godwit
 
 import (
-	"context"
 	"os"
 	"sync"
 	"syscall"
@@ -75,11 +74,6 @@ func (h *handle) closeWatcher() {
 	h.timer.Stop()
 	h.events.Close()
 	h.watching.Wait()
-}
-
-func isUrgent(ctx context.Context) bool {
-	deadline, hasOne := ctx.Deadline()
-	return hasOne && time.Until(deadline) < 2*maxCallerWatch
 }
 
 func (h *handle) onTimer() {

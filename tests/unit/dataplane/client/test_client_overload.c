@@ -197,6 +197,34 @@ static void an_overload_under_a_short_time_out_costs_only_the_excess(void)
 	end();
 }
 
+/* The time-out is 8 s, but each write is cancelled after 100 ms. The node serves 500 in a second, and gets four times as many. */
+static void an_overload_of_callers_that_cancel_early_costs_only_the_excess(void)
+{
+	const uint64_t gap_us = 500, waiting_max = 100 * MS / gap_us;
+	struct godwit_operation set;
+	struct godwit_completion done;
+
+	begin(8000, 2 * MS, 0);
+	set = operation_of(GODWIT_OP_SET);
+	godwit_set_patience(scene.fake->client, 100);
+	for (uint64_t tag = waiting_max; tag < waiting_max + 4 * SECOND / gap_us; tag++) {
+		const uint64_t until_us = scene.fake->now_us + gap_us, oldest = tag - waiting_max;
+
+		if (oldest == 2 * SECOND / gap_us)
+			scene.good = scene.unknown = 0;
+		CU_ASSERT_EQUAL_FATAL(godwit_enqueue(scene.fake->client, &set, 1, tag, NULL), 1);
+		godwit_cancel_tags(scene.fake->client, &oldest, 1);
+		while (scene.fake->now_us < until_us) {
+			while (godwit_collect(scene.fake->client, &done, 1) > 0)
+				count(NULL, &done.result);
+			client_wait(scene.fake->client, until_us);
+		}
+	}
+	CU_ASSERT(scene.good >= 2 * 500 * 95 / 100);
+	CU_ASSERT_EQUAL(scene.unknown, 0);
+	fake_server_destroy(scene.fake);
+}
+
 /* The new owner takes 60 ms and has room for all, but its session has measured nothing yet. */
 static void a_move_that_ends_an_overload_leaves_no_write_in_doubt(void)
 {
@@ -361,8 +389,8 @@ static void writes_that_wait_for_a_distant_replica_keep_the_limit(void)
 	uint64_t now_us = SECOND;
 
 	client_overload_init(&overload, SECOND, 64);
-	client_overload_on_served(&overload,
-				  &(struct client_served){ false, 1, now_us - MS, now_us, now_us });
+	client_overload_on_served(
+		&overload, &(struct client_served){ false, 1, now_us - MS, now_us, now_us, 0 });
 	for (uint32_t i = 0; i < 10; i++) {
 		struct client_served write = { true, 64, .first_sent_us = now_us };
 
@@ -455,6 +483,7 @@ int main(void)
 		UNIT_TEST(a_queue_of_other_clients_lowers_the_limit_and_raises_the_needed_time),
 		UNIT_TEST(an_overload_behind_a_long_round_trip_costs_only_the_excess),
 		UNIT_TEST(an_overload_under_a_short_time_out_costs_only_the_excess),
+		UNIT_TEST(an_overload_of_callers_that_cancel_early_costs_only_the_excess),
 		UNIT_TEST(a_move_that_ends_an_overload_leaves_no_write_in_doubt),
 		UNIT_TEST(an_overload_of_large_values_costs_only_the_excess),
 		UNIT_TEST(a_burst_of_large_values_does_not_share_a_link_until_all_expire),
