@@ -83,11 +83,129 @@ static void a_move_ends_if_one_end_takes_a_new_generation(void)
 	}
 }
 
+/* Returns the node that has proposed itself as the owner and does not serve yet, or 0. */
+static uint32_t find_claimant(const struct sim *sim)
+{
+	for (uint32_t i = 1; i < sim->node_count; i++) {
+		const struct sim_node *node = sim->servers[i].node;
+
+		if (node && replica_is_taking_over(&migrator_manager(node->migrator)->replica[0]))
+			return i;
+	}
+	return 0;
+}
+
+static bool has_claimant(struct sim *sim)
+{
+	return find_claimant(sim) != 0;
+}
+
+static const struct replica *replica_of_claimant(const struct sim *sim)
+{
+	return &migrator_manager(sim->servers[find_claimant(sim)].node->migrator)->replica[0];
+}
+
+static bool is_claimant_changing_backups(struct sim *sim)
+{
+	return has_claimant(sim) && replica_proposal_is(replica_of_claimant(sim), PROPOSAL_OPEN) &&
+	       !replica_of_claimant(sim)->proposal.is_take;
+}
+
+static void outbid_in_a_failover(void *context, struct sim *sim)
+{
+	const uint64_t *after_us = context;
+	uint32_t claimant;
+
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	sim_crash_node(sim, 0);
+	CU_ASSERT_FATAL(sim_run_for(sim, 20 * SECOND_US, has_claimant));
+	claimant = find_claimant(sim);
+	sim_run_for(sim, *after_us, NULL);
+	outbid(sim, claimant);
+	/* With the former owner dead, the claimant may have the only copy. */
+	sim->is_given_up[0] = sim->options.copies == 2;
+	sim_run_for(sim, SECOND_US, NULL);
+}
+
+static void a_failover_ends_if_the_claimant_takes_a_new_generation(void)
+{
+	for (uint32_t i = 0; i < 2 * 16; i++) {
+		uint64_t after_us = i / 2 * 500;
+
+		run(&(struct sim_options){
+			.seed = 1,
+			.copies = 2 + i % 2,
+			.node_count = 5,
+			.partition_count = 1,
+			.script = &(struct sim_script){ .run = outbid_in_a_failover,
+							.context = &after_us } });
+	}
+}
+
+/* sim_run_for() looks too seldom for a proposal that is decided within milliseconds. */
+static void await_closely(struct sim *sim, bool (*is_done)(struct sim *sim))
+{
+	for (uint32_t i = 0; i < 200000 && !is_done(sim); i++)
+		sim_run_for(sim, 50, NULL);
+	CU_ASSERT_FATAL(is_done(sim));
+}
+
+static bool has_sent_claim(struct sim *sim)
+{
+	return has_claimant(sim) && replica_of_claimant(sim)->proposal.may_be_decided;
+}
+
+/* The other backup dies too, so the claimant proposes to leave it out. That proposal names the claimant's former instance. */
+static void outbid_in_a_change(void *context, struct sim *sim)
+{
+	const enum manager_role *role = context;
+	struct replica_manager *manager;
+	uint32_t claimant;
+
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	sim_crash_node(sim, 0);
+	await_closely(sim, has_sent_claim);
+	claimant = find_claimant(sim);
+	manager = (struct replica_manager *)migrator_manager(sim->servers[claimant].node->migrator);
+	for (uint32_t i = 1; i < sim->node_count; i++) {
+		if (manager->replica[0].proposal.next.backups[0].id == sim_node_id(i))
+			sim_crash_node(sim, i);
+	}
+	if (*role == MANAGER_CLAIMING) /* It learns of that death before its claim is decided. */
+		ownership_set_backups(manager, &manager->replica[0],
+				      (struct node_instance[BACKUP_COUNT_MAX]){ 0 });
+	await_closely(sim, is_claimant_changing_backups);
+	CU_ASSERT_FATAL(replica_is(&manager->replica[0], *role));
+	sim_cut_group_off(sim, 1u << claimant);
+	outbid(sim, claimant);
+	sim->is_given_up[0] = true;
+	sim_run_for(sim, SECOND_US, NULL);
+	sim_mend(sim);
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	CU_ASSERT(!has_claimant(sim));
+}
+
+static void a_change_of_backups_ends_in_a_new_generation(void)
+{
+	enum manager_role roles[] = { MANAGER_CLAIMING, MANAGER_PROMOTING };
+
+	for (uint32_t i = 0; i < RTE_DIM(roles); i++)
+		run(&(struct sim_options){ .seed = 1,
+					   .copies = 3,
+					   .node_count = 5,
+					   .partition_count = 1,
+					   .script =
+						   &(struct sim_script){ .run = outbid_in_a_change,
+									 .context = &roles[i] } });
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_claim_goes_on_in_a_new_generation),
 		UNIT_TEST(a_move_ends_if_one_end_takes_a_new_generation),
+		UNIT_TEST(a_failover_ends_if_the_claimant_takes_a_new_generation),
+		UNIT_TEST(a_change_of_backups_ends_in_a_new_generation),
 		{ 0 },
 	};
 
