@@ -44,7 +44,8 @@ struct client_operation {
 	bool was_too_large;         /* its value did not fit beside others */
 	bool was_sent;              /* in an earlier request that was given up */
 	bool was_unavailable;       /* and another node was looked for since */
-	struct client_session *probed; /* whose writes wait for this probe; nobody gets its result */
+	struct client_session
+		*probed;            /* This is a probe of that session. Nobody gets its result. */
 	enum godwit_status refusal; /* why a server would not execute it; GODWIT_OK = none did */
 	struct node_address redirect; /* where a server sent it to; port 0 = by the map */
 	uint32_t redirect_count;

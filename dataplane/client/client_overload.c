@@ -6,6 +6,8 @@
  * because it also waits in the queue of its replica.
  */
 #define DELAY_SHARE 16u
+/* Callers with less patience count as if they had this much. Ordinary jitter would otherwise look like a queue, and lower the limit for all callers. */
+#define PATIENCE_US_MIN 16000u
 /* In each round, the base of a delayed single request rises by the delay divided by this. */
 #define BASE_SHARE 16u
 /* With a limit of 1, an operation needs time for this many further delays. */
@@ -46,8 +48,9 @@ static uint64_t expected_us_of(const struct client_overload *overload,
 static void adjust_limit(struct client_overload *overload, struct client_round_trip *trip,
 			 const struct client_served *reply)
 {
-	const uint64_t delay_us_max = (overload->timeout_us - reply->early_us) / DELAY_SHARE
-				      << reply->has_write;
+	const uint64_t patience_us = MAX(overload->timeout_us - reply->early_us,
+					 MIN(overload->timeout_us, PATIENCE_US_MIN));
+	const uint64_t delay_us_max = patience_us / DELAY_SHARE << reply->has_write;
 	const uint64_t due_us = reply->first_sent_us + trip->base_us;
 	const uint64_t delay_us = MAX(reply->missing_us, due_us) - due_us;
 

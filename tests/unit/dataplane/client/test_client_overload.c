@@ -400,6 +400,23 @@ static void writes_that_wait_for_a_distant_replica_keep_the_limit(void)
 	CU_ASSERT_EQUAL(overload.limit, 64);
 }
 
+/* The callers wait for only 1 ms, and the replies take 0.3 ms longer than the first one. */
+static void the_jitter_of_impatient_callers_keeps_the_limit(void)
+{
+	struct client_overload overload;
+	uint64_t now_us = SECOND;
+
+	client_overload_init(&overload, SECOND, 64);
+	for (uint32_t i = 0; i < 100; i++) {
+		struct client_served read = { false, 64, .first_sent_us = now_us,
+					      .early_us = SECOND - MS };
+
+		read.missing_us = read.now_us = now_us += i == 0 ? 100 : 400;
+		client_overload_on_served(&overload, &read);
+	}
+	CU_ASSERT_EQUAL(overload.limit, 64);
+}
+
 /* The node answers at once, but the caller looks at the replies only after 200 ms. */
 static void a_busy_caller_keeps_the_limit(void)
 {
@@ -495,6 +512,7 @@ int main(void)
 		UNIT_TEST(a_round_trip_of_most_of_the_time_out_is_served),
 		UNIT_TEST(the_limit_recovers_on_a_path_that_has_become_longer),
 		UNIT_TEST(writes_that_wait_for_a_distant_replica_keep_the_limit),
+		UNIT_TEST(the_jitter_of_impatient_callers_keeps_the_limit),
 		UNIT_TEST(a_busy_caller_keeps_the_limit),
 		UNIT_TEST(operations_wait_through_a_failover_for_their_whole_time_out),
 		UNIT_TEST(a_node_that_refuses_everything_is_asked_less),
