@@ -91,14 +91,14 @@ void sim_forget_epochs(struct sim *sim)
 	forget_epochs(sim, false);
 }
 
-/* A removed node may have restarted since. Its files predate the removal until the remover has admitted it again. */
+/* A removed node may have restarted since. Its files predate the removal until a node that knows of it has admitted it again. */
 void sim_forget_removals(struct sim *sim, uint32_t wiped)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct server *server = &sim->servers[i];
 
-		if (server->off_instance != 0 && server->remover == wiped &&
-		    (sim->servers[wiped].disk->removed >> i & 1))
+		if (server->off_instance != 0 && !server->is_readmitted &&
+		    server->remover == wiped && (sim->servers[wiped].disk->removed >> i & 1))
 			forget_epochs(sim, true);
 	}
 }

@@ -144,6 +144,8 @@ void sim_note_saved(struct sim *sim, uint32_t index)
 
 		if (is_removed && !(server->disk->removed & bit))
 			sim_forget_disk(sim, i);
+		if ((server->disk->removed & bit) && sim_node_sees(server->node, i) == MEMBER_ALIVE)
+			sim->servers[i].is_readmitted = true;
 		server->disk->removed = (server->disk->removed & ~bit) | (is_removed ? bit : 0);
 	}
 }

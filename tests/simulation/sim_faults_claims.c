@@ -112,6 +112,7 @@ static bool remove_node(struct sim *sim, uint32_t at, uint32_t of)
 		sim->cutoff.minority = 0;
 		sim->servers[of].off_instance = sim->servers[of].instance;
 		sim->servers[of].remover = at;
+		sim->servers[of].is_readmitted = false;
 	}
 	for (uint32_t p = 0; p < sim->partition_count; p++)
 		sim->is_given_up[p] |=

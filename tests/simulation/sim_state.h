@@ -120,6 +120,7 @@ struct server {
 	bool is_away;       /* has left, or not joined yet: nobody misses it */
 	uint64_t off_instance; /* An operator has removed this life as off for good, or it is 0. */
 	uint32_t remover;   /* The operator did that at this node. */
+	bool is_readmitted; /* A node that saw that removal has seen this node alive since. */
 	uint16_t weight;
 	uint32_t copies_option; /* cluster.copies of its next lives; 0 = that of the run */
 	uint32_t failover_option; /* likewise, cluster.failover_ms */
