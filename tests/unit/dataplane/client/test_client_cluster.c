@@ -368,7 +368,14 @@ static void linger(void)
 	usleep(20000);
 }
 
-/* This test runs first, so that OpenSSL's handler of exit() runs before linger(). */
+/* Keys are no longer freed once the exit has begun, so this ends the process before a sanitizer looks for leaks. */
+static void linger_and_end(void)
+{
+	linger();
+	_exit(0);
+}
+
+/* This test runs first, so that OpenSSL's handler of exit() runs before linger_and_end(). */
 static void a_process_exits_while_its_threads_derive_keys(void)
 {
 	static const struct godwit_login login = { sizeof(login), "127.0.0.1", .secret = "unused" };
@@ -385,7 +392,7 @@ static void a_process_exits_while_its_threads_derive_keys(void)
 			CU_ASSERT(waitpid(child, &status, 0) == child && status == 0);
 			continue;
 		}
-		atexit(linger);
+		atexit(linger_and_end);
 		if (godwit_tls_create(&security, &login) != GODWIT_OK)
 			abort();
 		for (uint32_t k = 0; k < THREADS; k++)
