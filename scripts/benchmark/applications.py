@@ -7,6 +7,7 @@ with WAIT for one replica) and fill, which stores every key. The application ans
 'cpu_us'. A value has 100 bytes: its key, zeros, and eight bytes that differ with each write. An error or a wrong reply ends the program.
 """
 import contextlib
+import hashlib
 import os
 import pathlib
 import shutil
@@ -58,11 +59,14 @@ def go_command(build: pathlib.Path) -> list[str]:
         raise Failed(f"there is no {stage}: run `make bench-applications`")
     if not shutil.which(GO):
         raise Failed(f"there is no program '{GO}': set GO, or run `scripts/install-deps bench`")
+    # Go's cache does not notice a changed header.
+    headers = hashlib.sha256(b"".join(path.read_bytes() for path in sorted(stage.glob("usr/local/include/*.h")))).hexdigest()[:16]
     (package := gopath / "src/godwit").parent.mkdir(parents=True, exist_ok=True)
     package.unlink(missing_ok=True)
     package.symlink_to(TOP / "dataplane/client/go")
     output_of([GO, "build", "-o", str(gopath / "application"), *map(str, sorted(SOURCES.glob("go/*.go")))],
               {"GO111MODULE": "off", "GOPATH": f"{gopath}:{DEBIAN_GOPATH}", "CGO_ENABLED": "1", "CC": os.environ.get("CC", "cc"),
+               "GOCACHE": str(gopath.absolute() / f"cache-{headers}"),
                "PKG_CONFIG_SYSROOT_DIR": str(stage), "PKG_CONFIG_PATH": str(stage / "usr/local/lib/pkgconfig")})
     return ["env", f"LD_LIBRARY_PATH={build}", str(gopath / "application")]
 
