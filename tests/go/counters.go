@@ -110,6 +110,7 @@ func (l *load) write(op godwit.Op) (godwit.Result, error) {
 	ctx, cancel := randomContext()
 	defer cancel()
 	hasEnded := ctx.Err() != nil
+	_, hasDeadline := ctx.Deadline()
 	result, err := l.client.Do(ctx, op)
 
 	outcome, cause := "not done", ""
@@ -118,7 +119,7 @@ func (l *load) write(op godwit.Op) (godwit.Result, error) {
 		outcome = "confirmed"
 	case errors.Is(err, context.Canceled):
 		cause = ", cancelled"
-	case errors.Is(err, context.DeadlineExceeded):
+	case errors.Is(err, context.DeadlineExceeded), hasDeadline && errors.Is(err, godwit.ErrUnavailable):
 		cause = ", deadline"
 	case isUnknown(err) || errors.Is(err, godwit.ErrUnavailable):
 		cause = ", timeout"

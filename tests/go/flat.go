@@ -68,8 +68,9 @@ func flat(servers, argument string) {
 		open(servers, 0, login(0)).Close()
 
 		// A cancelled Ping ends its goroutine and its handle later, within the client's timeout.
+		// Each handle may keep one goroutine, which watches its socket.
 		now, limit := measure(), time.Now().Add(30*time.Second)
-		for ; now.goroutines > idle.goroutines || now.descriptors > idle.descriptors; now = measure() {
+		for ; now.goroutines > idle.goroutines+handles || now.descriptors > idle.descriptors; now = measure() {
 			if time.Now().After(limit) {
 				fail("the idle client had %+v, and now has %+v", idle, now)
 			}

@@ -64,10 +64,12 @@ func login(lifetime time.Duration) *godwit.Login {
 		Secret: os.Getenv("LOGIN_SECRET"), Lifetime: lifetime}
 }
 
+const handles = 4
+
 // open returns a client with several handles, however few CPUs the machine has.
 func open(servers string, timeout time.Duration, login *godwit.Login) *godwit.Client {
 	return must(godwit.Open(background, servers,
-		&godwit.Options{Login: login, Timeout: timeout, ConnectTimeout: godwit.MaxTimeout, Handles: 4}))
+		&godwit.Options{Login: login, Timeout: timeout, ConnectTimeout: godwit.MaxTimeout, Handles: handles}))
 }
 
 // together calls work in so many goroutines, and waits for them.

@@ -5,9 +5,13 @@
 GO_CLIENT=$BUILD/tests/go/go_client
 GO_SERVERS=10.77.0.1,10.77.0.2,10.77.0.3
 
+has_go() {
+	[[ ${MAKEFLAGS:-} = *GO=* ]] || command -v go >/dev/null
+}
+
 build_go_client() {
 	skip_when_sanitized
-	[[ ${MAKEFLAGS:-} = *GO=* ]] || command -v go >/dev/null || skip "there is no Go: run 'scripts/install-deps go'"
+	has_go || skip "there is no Go: run 'scripts/install-deps go'"
 	build_target "${GO_CLIENT#"$TOP"/}"
 }
 

@@ -13,16 +13,20 @@
 # shellcheck source=tests/integration/go_lib.sh
 . "$(dirname "$0")/go_lib.sh"
 
+CLIENTS=(python go)
+
 clients_start() {
 	client_start python env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
 		python3 -B "$TOP/tests/integration/long_lived_client.py" "$WORK/secrets"
-	client_start go env LOGIN_ADMIN=10.77.0.1:7781 "$GO_CLIENT" steady 10.77.0.1
+	[[ ${CLIENTS[*]} != *go ]] || client_start go env LOGIN_ADMIN=10.77.0.1:7781 "$GO_CLIENT" steady 10.77.0.1
 }
 
 # order LINE
 order() {
-	client_order python "$1"
-	client_order go "$1"
+	local client
+	for client in "${CLIENTS[@]}"; do
+		client_order "$client" "$1"
+	done
 }
 
 # overload CLIENT: the clients' link carries 4 Mbit/s meanwhile. The nodes' own traffic does not pass it.
@@ -60,14 +64,22 @@ change_key() {
 }
 
 test_clients_outlive_an_overload_and_all_their_hosts() {
-	build_go_client
+	local client
+	skip_when_sanitized
+	if has_go || [ -n "${FORBID_SKIPS:-}" ]; then
+		build_go_client
+	else
+		echo "# There is no Go, so the Go package is left out."
+		CLIENTS=(python)
+	fi
 	PRODUCTION_HOSTS=(a b c d e f)
 	production_form --set data.workers=2
 	LOGIN_ADMIN=10.77.0.1:7781 LOGIN_LIFETIME_S=6 LOAD_RATE=100 checked_load_start 3000
 	clients_start
 	order "crowd at the start"
-	overload python
-	overload go
+	for client in "${CLIENTS[@]}"; do
+		overload "$client"
+	done
 	replace a d
 	# Another cluster with the same certificate and users takes the only address that the Python and Go clients were given.
 	node_start a --set data.port.kind=socket --set data.address=10.77.0.1/24 --set data.workers=2 --set 'admin.tls_listen=*:7781' \

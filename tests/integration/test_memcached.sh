@@ -90,14 +90,14 @@ test_the_socket_has_its_mode_and_the_servers_are_told() {
 	expect_equal "mode that is set" "$(stat -c %a "$WORK/n.sock")" 666
 }
 
-# build_go_client: makes $WORK/client.
-build_go_client() {
+# build_gomemcache_client: makes $WORK/client.
+build_gomemcache_client() {
 	GOPATH=/usr/share/gocode GO111MODULE=off GOCACHE=$WORK/go go build -o "$WORK/client" "$HERE/memcached_client.go"
 }
 
 test_no_command_fails_while_partitions_move() {
 	local nodes=(127.0.0.1:11211 127.0.0.2:11211 127.0.0.3:11211) clients=(pymemcache pylibmc django php)
-	[ ! -d /usr/share/gocode/src/github.com/bradfitz/gomemcache ] || build_go_client # scripts/install-deps check
+	[ ! -d /usr/share/gocode/src/github.com/bradfitz/gomemcache ] || build_gomemcache_client # scripts/install-deps check
 	net_create a
 	memcached_node 1
 	memcached_node 2 --set memcached.threads=2

@@ -3,7 +3,7 @@
 // This file lets many goroutines use one handle of libgodwit, which has one socket.
 //
 // A caller enqueues its operations under the handle's lock, and then waits for their results in Go,
-// so no thread blocks. watch.go says who collects those results from the library.
+// so it blocks no thread. watch.go says who collects those results from the library.
 
 package godwit
 
