@@ -315,6 +315,48 @@ static void an_owner_sends_only_its_share_of_a_nodes_pipes(void)
 	CU_ASSERT_EQUAL(most, 32);
 }
 
+struct most_copies {
+	uint32_t scanning;
+	uint32_t sending;
+};
+
+static bool watch_one_job(void *context, struct sim *sim,
+			  const struct sim_event *event __rte_unused)
+{
+	struct replica_manager *manager = node_at(sim, 0) ? migrator_at(sim, 0)->manager : NULL;
+	struct most_copies *most = context;
+	uint32_t scanning = 0, sending = 0;
+
+	if (!manager)
+		return false;
+	manager->options.sending_max = 1;
+	for (uint32_t p = 0; manager->replica && p < sim->options.partition_count; p++) {
+		const struct sent_copy *copy = sending_find_new(&manager->replica[p]);
+
+		sending += copy != NULL;
+		scanning += copy && copy->state < SENT_CHECKING;
+	}
+	most->scanning = RTE_MAX(most->scanning, scanning);
+	most->sending = RTE_MAX(most->sending, sending);
+	return false;
+}
+
+static void a_replica_whose_scan_has_ended_keeps_its_pipe_but_not_its_job(void)
+{
+	struct most_copies most = { 0 };
+	const struct sim_script script = {
+		.context = &most, .run = make_all_copies, .watch = watch_one_job, .is_quiet = true
+	};
+
+	run(&(struct sim_options){ .seed = 1,
+				   .copies = 2,
+				   .node_count = 3,
+				   .partition_count = 64,
+				   .script = &script });
+	CU_ASSERT_EQUAL(most.scanning, 1);
+	CU_ASSERT_EQUAL(most.sending, 2);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -331,6 +373,7 @@ int main(void)
 		UNIT_TEST(a_kept_copy_gives_its_room_to_another_partition),
 		UNIT_TEST(a_long_list_is_no_standstill),
 		UNIT_TEST(an_owner_sends_only_its_share_of_a_nodes_pipes),
+		UNIT_TEST(a_replica_whose_scan_has_ended_keeps_its_pipe_but_not_its_job),
 		{ NULL, NULL },
 	};
 

@@ -367,14 +367,19 @@ static void run_due(struct replica_manager *manager)
 {
 	const struct partition_set *due = &manager->agenda.due;
 	uint32_t count_before = manager->sending_count, count = 0, open_count = 0;
+	uint32_t scanning_count = 0, begun_count, room;
 	bool is_claiming = false;
 
 	agenda_fill(manager);
 	for (uint32_t p = partition_set_next(due, 0); p < PARTITION_COUNT_MAX;
 	     p = partition_set_next(due, p + 1)) {
+		const struct sent_copy *copy;
+
 		prefetch(manager, partition_set_next(due, p + 1));
 		run_one(manager, &manager->replica[p]);
-		count += sending_find_new(&manager->replica[p]) != NULL;
+		copy = sending_find_new(&manager->replica[p]);
+		count += copy != NULL;
+		scanning_count += copy && copy->state < SENT_CHECKING;
 		is_claiming |= replica_is_taking_over(&manager->replica[p]);
 		open_count += replica_proposal_is(&manager->replica[p], PROPOSAL_OPEN);
 		agenda_review(manager, &manager->replica[p]);
@@ -383,10 +388,12 @@ static void run_due(struct replica_manager *manager)
 		manager->paused_until_ms =
 			world_now_ms(manager->options.world) + open_count / PROPOSALS_PER_PAUSE_MS;
 	cluster_set_claiming(manager->options.cluster, is_claiming);
-	if (agenda_note_copies(manager, manager->sending_count - count_before,
-			       manager->sending_count - RTE_MIN(count, manager->sending_count)))
-		run_within(manager, COMMAND_WAIT_US);
+	begun_count = manager->sending_count - count_before;
+	room = placing_room(manager);
 	manager->sending_count = count;
+	manager->scanning_count = scanning_count;
+	if (agenda_note_copies(manager, begun_count, RTE_MAX(placing_room(manager), room) - room))
+		run_within(manager, COMMAND_WAIT_US);
 }
 
 static void run_all(struct replica_manager *manager)

@@ -78,9 +78,8 @@ struct manager_options {
 	const struct world *world;
 	struct log *log;
 	struct full_syncs *syncs;
-	uint32_t
-		sending_max; /* full syncs that this node sends at once, if one is for a new backup ... */
-	uint32_t giving_max;  /* ... and if it is for a move */
+	uint32_t sending_max; /* No new backup begins while this node runs so many scans. */
+	uint32_t giving_max;  /* No move begins while it has so many new copies. */
 	uint32_t backlog_max; /* see struct copy_settings */
 	struct manager_host host;
 };

@@ -38,7 +38,9 @@ void agenda_fill(struct replica_manager *manager);
 /* Takes the partition off the agenda after its step, if it needs no further one. */
 void agenda_review(struct replica_manager *manager, const struct replica *replica);
 
-/* Notes how many new copies have begun and ended in a run. Returns whether the sweep hurries, so that the next run is due soon. */
+/* Notes how many new copies have begun in a run, and how many have made room for a new replica.
+ * Returns whether the sweep hurries, so that the next run is due soon.
+ */
 bool agenda_note_copies(struct replica_manager *manager, uint32_t begun_count,
 			uint32_t ended_count);
 

@@ -4,6 +4,7 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/manager_state.h"
+#include "controlplane/migration/sync/sync_sizes.h"
 #include "controlplane/placement/contract.h"
 
 /* Failures are forgotten so long after the last pause that they caused. */
@@ -258,11 +259,20 @@ static bool awaits_takeover(const struct replica_manager *manager, const struct 
 	return false;
 }
 
-/* All members may send to one node at once. Each takes its share of that node's pipes. */
-static bool may_send_another(const struct replica_manager *manager)
+/* A copy whose scan has ended keeps its pipe, but not its job. It only waits for workers and for
+ * the table, which takes longer than the scan of a small partition if a worker is busy.
+ * All members may send to one node at once. Each takes its share of that node's pipes.
+ */
+uint32_t placing_room(const struct replica_manager *manager)
 {
-	return manager->sending_count < manager->options.sending_max &&
-	       manager->sending_count * manager->candidate_count < ARRIVING_COUNT_MAX;
+	const uint32_t jobs = manager->options.sending_max;
+	const uint32_t senders = RTE_MAX(manager->candidate_count, 1u);
+	const uint32_t share = (ARRIVING_COUNT_MAX + senders - 1) / senders;
+	const uint32_t pipes = RTE_MIN(sync_sources_max(jobs), share);
+
+	if (manager->scanning_count >= jobs || manager->sending_count >= pipes)
+		return 0;
+	return RTE_MIN(jobs - manager->scanning_count, pipes - manager->sending_count);
 }
 
 void placing_invite(struct replica_manager *manager, struct replica *replica)
@@ -277,7 +287,7 @@ void placing_invite(struct replica_manager *manager, struct replica *replica)
 		return;
 	if (manager->now_ms > owner->invite_at_ms + FORGET_MS)
 		owner->failures = 0;
-	if (id == 0 && may_send_another(manager) && manager->now_ms >= manager->repair_at_ms)
+	if (id == 0 && placing_room(manager) > 0 && manager->now_ms >= manager->repair_at_ms)
 		id = find_next_backup(manager, replica);
 	if (id == 0 || sending_find(replica, id) ||
 	    (manager->backups_wanted == 0 && !membership_find(manager->members, id)) ||
@@ -291,4 +301,5 @@ void placing_invite(struct replica_manager *manager, struct replica *replica)
 	if (copy->is_for_move)
 		move_source_note_attempt(replica);
 	manager->sending_count++;
+	manager->scanning_count++;
 }

@@ -171,7 +171,8 @@ struct replica_manager {
 	uint64_t wait_us;         /* from the last run to the next */
 	bool are_routes_old;
 	bool is_handing_over;
-	uint32_t sending_count;
+	uint32_t sending_count;  /* partitions with a new copy */
+	uint32_t scanning_count; /* those among them whose scan has not ended */
 	uint32_t role_count; /* partitions that are not MANAGER_IDLE */
 	uint64_t deposals;
 	/* See manager_set_save_due(). */
@@ -377,6 +378,8 @@ void sending_hear(struct replica_manager *manager, struct replica *replica, uint
 /* The backups that the next entry should name. */
 void placing_select(struct replica_manager *manager, struct replica *replica,
 		    struct node_instance backups[BACKUP_COUNT_MAX]);
+/* Returns how many more new replicas this node may begin to send now. */
+uint32_t placing_room(const struct replica_manager *manager);
 /* Begins a copy, if one is missing or in the wrong place. */
 void placing_invite(struct replica_manager *manager, struct replica *replica);
 
