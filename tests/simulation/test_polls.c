@@ -228,16 +228,22 @@ static void a_switch_that_comes_back_costs_no_copy(void)
 	}
 }
 
-/* Moves partition 0 to node 1, and runs until the table of the node 'at' shows the swap. */
+/* Runs until the table of the node 'at' shows that partition 0 has moved to node 1. */
 static void run_until_swapped(struct sim *sim, uint32_t at)
 {
 	const struct cluster *cluster = sim->servers[at].node->cluster;
 	const uint64_t target = cluster_self_id(sim->servers[1].node->cluster);
 
-	CU_ASSERT(sim_order(sim, 1, 0));
 	for (uint32_t us = 0; us < SECOND_US && cluster_entry(cluster, 0)->owner.id != target; us++)
 		sim_run_for(sim, 1, NULL);
 	CU_ASSERT_EQUAL(cluster_entry(cluster, 0)->owner.id, target);
+}
+
+static bool knows_that_the_source_moves(struct sim *sim)
+{
+	const struct membership *members = cluster_members(sim->servers[1].node->cluster);
+
+	return node_is_migrating(&membership_find(members, sim_node_id(0))->node, 0);
 }
 
 /* The target is not released, and wins no vote without a witness. The source counts as dead. */
@@ -249,6 +255,11 @@ static void cut_off_the_source(void *context, struct sim *sim)
 
 	(void)context;
 	begin(sim);
+	/* A swap can be faster than gossip. This one waits until the target has the source's mark. */
+	sim_link_of(sim, 0, 1)->is_data_cut = true;
+	CU_ASSERT(sim_order(sim, 1, 0));
+	CU_ASSERT(sim_run_for(sim, SECOND_US, knows_that_the_source_moves));
+	sim_link_of(sim, 0, 1)->is_data_cut = false;
 	run_until_swapped(sim, 1);
 	sim->servers[0].defects = SIM_DEFECT_BUS;
 	sim_run_for(sim, 15 * SECOND_US, NULL);
@@ -263,7 +274,8 @@ static void cut_off_the_source(void *context, struct sim *sim)
 
 static void a_successor_that_has_all_is_not_told_to_accept_a_loss(void)
 {
-	play(1, 2, NULL, cut_off_the_source);
+	for (uint64_t seed = 1; seed <= 20; seed++)
+		play(seed, 2, NULL, cut_off_the_source);
 }
 
 static void take_back_from_the_target(void *context, struct sim *sim)
@@ -273,6 +285,7 @@ static void take_back_from_the_target(void *context, struct sim *sim)
 
 	(void)context;
 	begin(sim);
+	CU_ASSERT(sim_order(sim, 1, 0));
 	run_until_swapped(sim, 0);
 	sim->servers[1].defects = SIM_DEFECT_BUS | SIM_DEFECT_DATA_IN;
 	sim_run_for(sim, 15 * SECOND_US, NULL);
