@@ -77,6 +77,7 @@ func counters(servers, argument string) {
 		})
 	}()
 	for input.Scan() && input.Text() != "end" {
+		fmt.Println("begun", input.Text())
 		if strings.HasPrefix(input.Text(), "overload") {
 			l.await(incrementers, unknownTimedOut, undoneTimedOut)
 		} else {

@@ -17,8 +17,12 @@ build_go_client() {
 
 # client_start NAME COMMAND...: starts a program in the hub that takes orders, one in each line of its input.
 client_start() {
+	local orders
 	mkfifo "$WORK/$1.orders"
-	ip netns exec "$(net_name hub)" "${@:2}" <>"$WORK/$1.orders" >"$WORK/$1.log" 2>&1 &
+	# A FIFO that nobody has open discards an order, so it is opened before the program begins.
+	exec {orders}<>"$WORK/$1.orders"
+	ip netns exec "$(net_name hub)" "${@:2}" <&"$orders" >"$WORK/$1.log" 2>&1 &
+	exec {orders}<&-
 	echo $! | tee "$WORK/$1.pid" >>"$WORK/pids"
 }
 
