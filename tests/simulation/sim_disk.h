@@ -59,8 +59,8 @@ struct sim_disk {
 	/* Another node began this epoch after this one had served, with these versions of the keys. It is 0 while this one is the latest. */
 	uint32_t successor_epoch[SIM_PARTITION_MAX];
 	uint64_t successor_versions[SIM_KEY_MAX];
-	bool had_row[SIM_PARTITION_MAX];       /* a file on this disk has had the partition */
-	uint32_t removed;                      /* nodes (bits) that this one sees as removed */
+	bool had_row[SIM_PARTITION_MAX]; /* a file on this disk has had the partition */
+	uint32_t removed;                /* nodes (bits) that this one sees as removed */
 };
 
 struct sim_disk *sim_disk_create(uint64_t seed, uint32_t interval_ms, uint32_t ticks_max);

@@ -173,7 +173,7 @@ struct replica_manager {
 	bool is_handing_over;
 	uint32_t sending_count;  /* partitions with a new copy */
 	uint32_t scanning_count; /* those among them whose scan has not ended */
-	uint32_t role_count; /* partitions that are not MANAGER_IDLE */
+	uint32_t role_count;     /* partitions that are not MANAGER_IDLE */
 	uint64_t deposals;
 	/* See manager_set_save_due(). */
 	uint64_t save_due_ms;
