@@ -76,7 +76,7 @@ static struct table_command largest_piece(void)
 		.verb = TABLE_PLAN,
 		.version = UINT64_MAX,
 		.piece = { .plan = { UINT64_MAX, UINT32_MAX, UINT32_MAX, UINT32_MAX, UINT32_MAX - 1,
-				     true, true, true, UINT16_MAX, UINT16_MAX - 1 },
+				     true, true, true, true, UINT16_MAX, UINT16_MAX - 1 },
 			   .count = TABLE_PIECE_MAX },
 	};
 
