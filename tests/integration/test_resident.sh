@@ -126,16 +126,17 @@ worker_has() {
 	test "$(ctl a --admin "127.0.0.$1" -o json status | grep -oP "\"$2\": *\K[0-9]+" | head -n 1)" "$3" "$4"
 }
 
-# Doubling would take four steps for each of 16 tables. The first invitation may cost one of its own.
+# Doubling would take five steps for each of 16 tables. The first invitation may cost one of its own.
+# The estimate may count the four partitions that are on their way twice. Any estimate from 202,000 to 344,000 items gives this size.
 test_a_node_that_joins_builds_its_index_ahead() {
 	local members=(--set data.workers=1 --set storage.capacity=1 --set cluster.handover_ms=0)
 	net_create a
 	socket_node 1 "${members[@]}" --set cluster.bootstrap=on
 	wait_until $READY_S_MAX logged a/1 'cluster: member '
-	load 300k 32 --server 127.0.0.1
+	load 500k 32 --server 127.0.0.1
 	socket_node 2 "${members[@]}" --set cluster.join=127.0.0.1:7800
-	wait_until 60 worker_has 2 items -gt 140000
-	worker_has 2 index_capacity -eq 262128 || fail "the index has another size than its items need"
+	wait_until 60 worker_has 2 items -gt 240000
+	worker_has 2 index_capacity -eq 524272 || fail "the index has another size than its items need"
 	worker_has 2 index_grown -le 32 || fail "the index has grown step by step"
 }
 
