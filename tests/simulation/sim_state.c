@@ -56,7 +56,8 @@ void sim_turn_in(struct sim *sim, uint32_t index, uint64_t delay_us)
 {
 	struct server *server = sim_server_of(sim, index);
 
-	if (server->turn_us > sim->now_us && server->turn_us <= sim->now_us + delay_us)
+	/* A turn that is due in this very moment stands too. */
+	if (server->turn_us >= sim->now_us && server->turn_us <= sim->now_us + delay_us)
 		return;
 	server->turn_us = sim->now_us + delay_us;
 	sim_push(sim,

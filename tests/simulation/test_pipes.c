@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Pipes break and their nodes die at each frame, and kept copies catch up or give way. */
 #include "controlplane/migration/copies/manager_state.h"
+#include "controlplane/migration/sync/sync_sizes.h"
 #include "controlplane/recovery/recovery_state.h"
 #include "storage/base/version.h"
 #include "tests/simulation/move_scenes.h"
@@ -320,8 +321,8 @@ struct most_copies {
 	uint32_t sending;
 };
 
-static bool watch_one_job(void *context, struct sim *sim,
-			  const struct sim_event *event __rte_unused)
+static bool watch_two_jobs(void *context, struct sim *sim,
+			   const struct sim_event *event __rte_unused)
 {
 	struct replica_manager *manager = node_at(sim, 0) ? migrator_at(sim, 0)->manager : NULL;
 	struct most_copies *most = context;
@@ -329,7 +330,7 @@ static bool watch_one_job(void *context, struct sim *sim,
 
 	if (!manager)
 		return false;
-	manager->options.sending_max = 1;
+	manager->options.sending_max = 2;
 	for (uint32_t p = 0; manager->replica && p < sim->options.partition_count; p++) {
 		const struct sent_copy *copy = sending_find_new(&manager->replica[p]);
 
@@ -341,11 +342,11 @@ static bool watch_one_job(void *context, struct sim *sim,
 	return false;
 }
 
-static void a_replica_whose_scan_has_ended_keeps_its_pipe_but_not_its_job(void)
+static void replicas_free_their_jobs_after_the_scan_and_leave_a_place_to_moves(void)
 {
 	struct most_copies most = { 0 };
 	const struct sim_script script = {
-		.context = &most, .run = make_all_copies, .watch = watch_one_job, .is_quiet = true
+		.context = &most, .run = make_all_copies, .watch = watch_two_jobs, .is_quiet = true
 	};
 
 	run(&(struct sim_options){ .seed = 1,
@@ -353,8 +354,8 @@ static void a_replica_whose_scan_has_ended_keeps_its_pipe_but_not_its_job(void)
 				   .node_count = 3,
 				   .partition_count = 64,
 				   .script = &script });
-	CU_ASSERT_EQUAL(most.scanning, 1);
-	CU_ASSERT_EQUAL(most.sending, 2);
+	CU_ASSERT_EQUAL(most.scanning, 2);
+	CU_ASSERT_EQUAL(most.sending, sync_sources_max(2) - 1);
 }
 
 int main(void)
@@ -373,7 +374,7 @@ int main(void)
 		UNIT_TEST(a_kept_copy_gives_its_room_to_another_partition),
 		UNIT_TEST(a_long_list_is_no_standstill),
 		UNIT_TEST(an_owner_sends_only_its_share_of_a_nodes_pipes),
-		UNIT_TEST(a_replica_whose_scan_has_ended_keeps_its_pipe_but_not_its_job),
+		UNIT_TEST(replicas_free_their_jobs_after_the_scan_and_leave_a_place_to_moves),
 		{ NULL, NULL },
 	};
 

@@ -860,20 +860,29 @@ SCENE(a_node_that_evicts_shelves_while_it_has_room, .copies = 2, .layout = &pair
 	CU_ASSERT(count_shelved(sim, other) < shelved);
 }
 
-/* Gives only one partition its replica back. Returns the node with the old copies. */
+/* Gives only one partition its replica back, and moves none. Returns the node with the old copies. */
 static uint32_t return_one_copy(struct sim *sim)
 {
 	const uint32_t alone = break_link(sim);
 	struct replica_manager *owner = sim->servers[alone].node->migrator->manager;
 
 	owner->options.sending_max = 1;
+	owner->options.giving_max = 0;
 	sim_mend(sim);
 	for (uint32_t ms = 0; ms < 60000 && owner->sending_count == 0; ms++)
 		sim_run_for(sim, MS, NULL);
 	owner->options.sending_max = 0;
 	sim_run_for(sim, 3 * SECOND_US, NULL);
 	CU_ASSERT(sim->servers[1 - alone].node->migrator->manager->spare.bytes > 0);
+	CU_ASSERT_EQUAL(count_owned(sim, 1 - alone), 0);
 	return 1 - alone;
+}
+
+static void return_the_rest(struct sim *sim, uint32_t owner)
+{
+	struct manager_options *options = &sim->servers[owner].node->migrator->manager->options;
+
+	options->sending_max = options->giving_max = 1;
 }
 
 SCENE(old_copies_give_way_to_writes, .copies = 2, .layout = &pair, .is_filling = true)
@@ -884,7 +893,7 @@ SCENE(old_copies_give_way_to_writes, .copies = 2, .layout = &pair, .is_filling =
 	CU_ASSERT(squeeze_old_copies(sim, other) > 0);
 	sim_run_for(sim, 10 * SECOND_US, NULL);
 	CU_ASSERT_EQUAL(squeeze_old_copies(sim, other), 0);
-	sim->servers[1 - other].node->migrator->manager->options.sending_max = 1;
+	return_the_rest(sim, 1 - other);
 }
 
 SCENE(one_full_worker_makes_room_short, .copies = 2, .layout = &pair, .worker_count = 2)
@@ -942,7 +951,7 @@ SCENE(old_copies_give_way_to_eviction, .copies = 2, .layout = &pair, .is_filling
 
 	sim->servers[other].node->dataplane.node.cores[0]->shard->policy = EVICTION_ON;
 	CU_ASSERT_EQUAL(squeeze_old_copies(sim, other), 0);
-	sim->servers[1 - other].node->migrator->manager->options.sending_max = 1;
+	return_the_rest(sim, 1 - other);
 }
 
 SCENE(an_old_copy_outlives_an_unfinished_new_one, .copies = 2, .layout = &pair)

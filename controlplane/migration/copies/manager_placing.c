@@ -259,8 +259,9 @@ static bool awaits_takeover(const struct replica_manager *manager, const struct 
 	return false;
 }
 
-/* A copy whose scan has ended keeps its pipe, but not its job. It only waits for workers and for
- * the table, which takes longer than the scan of a small partition if a worker is busy.
+/* A copy whose scan has ended gives up its job. It only waits for workers and for the table,
+ * which takes longer than the scan of a small partition if a worker is busy. It still counts as a
+ * new copy, because its receiver keeps the pipe. Such copies leave the last place to a move.
  * All members may send to one node at once. Each takes its share of that node's pipes.
  */
 uint32_t placing_room(const struct replica_manager *manager)
@@ -268,7 +269,7 @@ uint32_t placing_room(const struct replica_manager *manager)
 	const uint32_t jobs = manager->options.sending_max;
 	const uint32_t senders = RTE_MAX(manager->candidate_count, 1u);
 	const uint32_t share = (ARRIVING_COUNT_MAX + senders - 1) / senders;
-	const uint32_t pipes = RTE_MIN(sync_sources_max(jobs), share);
+	const uint32_t pipes = RTE_MIN(RTE_MAX(jobs + 1, sync_sources_max(jobs)) - 1, share);
 
 	if (manager->scanning_count >= jobs || manager->sending_count >= pipes)
 		return 0;
