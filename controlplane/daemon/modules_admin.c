@@ -199,6 +199,8 @@ static int start_inspection(struct daemon *daemon, char *error)
 		.library_bytes = daemon->library_bytes,
 		.read_throttled_s = read_throttled_s,
 		.front = front_daemon_node(daemon->front),
+		.serves_memcached = options_serve_memcached(daemon->options),
+		.serves_resp = options_serve_resp(daemon->options),
 		.security = &daemon->security,
 		.dataplane = daemon->dataplane,
 		.watch = daemon->watches.node,

@@ -29,6 +29,9 @@ struct inspection {
 	double (*read_throttled_s)(void);       /* by a limit of CPU time; NULL = never */
 	const struct security_routes *security; /* NULL = none */
 	const struct front_node *front;         /* NULL: no TCP port is open */
+	/* The node has a port for each of these protocols. */
+	bool serves_memcached;
+	bool serves_resp;
 	/* The control thread reads items as this reader. */
 	struct reader *reader;
 	/* This is cluster.balance_floor. A hash tag with fewer operations a second is not hot. */

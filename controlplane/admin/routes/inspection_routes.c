@@ -122,6 +122,8 @@ static json_t *overview_here(const struct inspection *inspection)
 		json = overview_of(report, &times, ms);
 		json_object_set_new(json, "resident_bytes",
 				    json_integer((json_int_t)process_resident_bytes()));
+		json_object_set_new(json, "release", json_string(report->version));
+		json_object_set_new(json, "port_kind", json_string(report->port_kind));
 		json_object_set_new(json, "workers", worker_loads_json(report));
 		json_object_set_new(json, "failovers", failovers_json(inspection->migrator));
 		json_object_set_new(

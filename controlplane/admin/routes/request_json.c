@@ -133,20 +133,26 @@ json_t *tcp_clients_json(const struct front_node *front)
 
 /* ---- slow requests ---- */
 
+const char *slow_requests_tcp_name(bool serves_memcached, bool serves_resp)
+{
+	if (serves_memcached == serves_resp)
+		return "TCP";
+	return serves_resp ? "Redis" : "memcached";
+}
+
 /* Who asked, as far as one can tell. */
-static json_t *client_json(const struct request_note *note)
+static json_t *client_json(const struct request_note *note, const char *tcp_name)
 {
 	char text[NODE_ADDRESS_TEXT_SIZE];
 
 	if (note->key_size == 0)
 		return json_null();
 	if (node_address_is_wildcard(&note->client))
-		return json_string(note->client.port == REQUEST_LOCAL_CONTROL ? "HTTP"
-									      : "memcached");
+		return json_string(note->client.port == REQUEST_LOCAL_CONTROL ? "HTTP" : tcp_name);
 	return json_string(node_address_format(&note->client, text));
 }
 
-static json_t *slow_request_json(const struct request_note *note)
+static json_t *slow_request_json(const struct request_note *note, const char *tcp_name)
 {
 	bool is_known = note->key_size > 0;
 	/* A refused request is noted too, so the opcode is any byte that a client has sent. */
@@ -156,20 +162,20 @@ static json_t *slow_request_json(const struct request_note *note)
 		(json_int_t)note->us, "cause", note->kind == REQUEST_NOTE_MOVE ? "move" : "worker",
 		"operation",
 		is_known && time < REQUEST_TIME_OPERATIONS ? request_time_name(time) : NULL,
-		"client", client_json(note), "requests", note->request_count);
+		"client", client_json(note, tcp_name), "requests", note->request_count);
 
 	if (is_known)
 		json_bytes_set(object, "key", note->key, note->key_size);
 	return object;
 }
 
-json_t *slow_requests_json(const struct request_log *log)
+json_t *slow_requests_json(const struct request_log *log, const char *tcp_name)
 {
 	json_t *array = json_array();
 	const struct request_note *note;
 
 	for (uint32_t i = 0; (note = request_log_slow(log, i)) != NULL; i++)
-		json_array_append_new(array, slow_request_json(note));
+		json_array_append_new(array, slow_request_json(note, tcp_name));
 	return json_pack("{sI so}", "limit_us", (json_int_t)request_log_limit_us(log), "requests",
 			 array);
 }

@@ -20,8 +20,13 @@ json_t *request_times_json(const struct request_log *log);
 /* {"operations_per_s", "keys"} of one node. */
 json_t *hot_keys_json(const struct request_log *log, const struct cluster_table *table);
 
+/* Returns what a slow request of a TCP client has as its "client". The worker that executes a
+ * request does not know its protocol, so the name follows from the ports that are open.
+ */
+const char *slow_requests_tcp_name(bool serves_memcached, bool serves_resp);
+
 /* {"limit_us", "requests"} of one node. */
-json_t *slow_requests_json(const struct request_log *log);
+json_t *slow_requests_json(const struct request_log *log, const char *tcp_name);
 
 /* The same of all nodes: from the answers of admin_gather() the hottest keys, or the latest requests, each with its "node", and in "nodes" why
  * one has said nothing.

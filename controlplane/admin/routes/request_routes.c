@@ -72,6 +72,13 @@ void inspect_clients_here(void *context, const struct admin_request *request,
 
 /* ---- slow requests ---- */
 
+static json_t *slow_here(const struct inspection *inspection)
+{
+	return slow_requests_json(
+		inspection->log,
+		slow_requests_tcp_name(inspection->serves_memcached, inspection->serves_resp));
+}
+
 static void finish_slow(void *context, json_t *answers, struct admin_reply *reply)
 {
 	(void)context;
@@ -86,7 +93,7 @@ void inspect_slow(void *context, const struct admin_request *request, struct adm
 					      .finish = finish_slow };
 
 	(void)request;
-	inspection_ask_all(context, &about, slow_requests_json(inspection->log), reply);
+	inspection_ask_all(context, &about, slow_here(inspection), reply);
 }
 
 void inspect_slow_here(void *context, const struct admin_request *request,
@@ -95,7 +102,7 @@ void inspect_slow_here(void *context, const struct admin_request *request,
 	const struct inspection *inspection = context;
 
 	(void)request;
-	reply->json = slow_requests_json(inspection->log);
+	reply->json = slow_here(inspection);
 }
 
 /* False after making the reply: the body is wrong, and nothing has changed. */
@@ -130,7 +137,7 @@ void set_slow(void *context, const struct admin_request *request, struct admin_r
 					      .finish = finish_slow };
 
 	if (apply(inspection, request, reply))
-		inspection_ask_all(context, &about, slow_requests_json(inspection->log), reply);
+		inspection_ask_all(context, &about, slow_here(inspection), reply);
 }
 
 void set_slow_here(void *context, const struct admin_request *request, struct admin_reply *reply)
@@ -138,5 +145,5 @@ void set_slow_here(void *context, const struct admin_request *request, struct ad
 	const struct inspection *inspection = context;
 
 	if (apply(inspection, request, reply))
-		reply->json = slow_requests_json(inspection->log);
+		reply->json = slow_here(inspection);
 }

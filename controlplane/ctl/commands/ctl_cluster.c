@@ -283,21 +283,40 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 }
 
 /* What gossip says of a node's load can be a minute old, or more. */
-static void refresh_load(struct ctl *ctl, const json_t *nodes)
+static void take_load(json_t *node, json_t *told)
 {
-	json_t *load = NULL, *node, *known;
+	json_object_update_existing(node, told);
+}
+
+/* A node of release 0.6.0 or earlier answers without these fields. */
+static void take_release(json_t *node, json_t *told)
+{
+	const char *release = json_text_at(told, "release");
+
+	if (json_is_string(json_value_at(told, "error")))
+		return;
+	json_object_update_new(node,
+			       json_pack("{ss sO?}", "release", release[0] ? release : "older",
+					 "port_kind", json_value_at(told, "port_kind")));
+}
+
+/* Calls 'take' for each node that the reply of 'path' lists too. Without a reply, nothing changes. */
+static void complete_nodes(struct ctl *ctl, const json_t *nodes, const char *path,
+			   void (*take)(json_t *node, json_t *told))
+{
+	json_t *reply = NULL, *node, *told;
 	size_t i, k;
 
-	admin_get_quietly(ctl, "/v1/load", &load);
+	admin_get_quietly(ctl, path, &reply);
 	json_array_foreach(json_value_at(nodes, "nodes"), i, node)
 	{
-		json_array_foreach(json_value_at(load, "nodes"), k, known)
+		json_array_foreach(json_value_at(reply, "nodes"), k, told)
 		{
-			if (json_equal(json_value_at(node, "name"), json_value_at(known, "name")))
-				json_object_update_existing(node, known);
+			if (json_equal(json_value_at(node, "name"), json_value_at(told, "name")))
+				take(node, told);
 		}
 	}
-	json_decref(load);
+	json_decref(reply);
 }
 
 static enum ctl_exit run_nodes(struct ctl *ctl, int argc, char **argv)
@@ -309,7 +328,9 @@ static enum ctl_exit run_nodes(struct ctl *ctl, int argc, char **argv)
 		code = admin_get(ctl, "/v1/nodes", &nodes);
 	if (code != CTL_OK)
 		return code;
-	refresh_load(ctl, nodes);
+	complete_nodes(ctl, nodes, "/v1/load", take_load);
+	if (ctl->is_wide)
+		complete_nodes(ctl, nodes, "/v1/overview", take_release);
 	if (ctl->output == CTL_OUTPUT_JSON)
 		code = command_print_json(ctl, nodes);
 	else if ((ctl->is_wide ? cluster_view_nodes_wide : cluster_view_nodes)(nodes, ctl->out))
@@ -706,7 +727,9 @@ const struct command commands_cluster[] = {
 	  "it takes and sends, new replicas included.\n"
 	  "ITEMS and BYTES include replicas. Small changes, and those of a node that evicts, can "
 	  "take a minute or more to show: godwitctl top asks each node.\n"
-	  "--wide adds workers, weight and the address of the bus. The JSON also tells whether a "
+	  "--wide adds workers, weight, the address of the bus, the release and the kind of data "
+	  "port. It asks each node for the last two,\n"
+	  "and the release is \"older\" before 0.7.0. The JSON also tells whether a "
 	  "node is flapping or has a broken link.\n",
 	  run_nodes, COMMAND_LOOKS },
 	{ "partitions", "[--of NODE]", "list the partitions, their owners and their load",

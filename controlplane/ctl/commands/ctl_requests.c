@@ -154,6 +154,8 @@ const struct command commands_requests[] = {
 	  "requests as COUNT says,\n"
 	  "which waited together, and shows one of them.\n"
 	  "CAUSE is move: its partition moved; or busy: the worker was busy or had no CPU.\n"
+	  "CLIENT is an address, HTTP, Redis or memcached. It is TCP for both of the latter if "
+	  "the node has ports for both.\n"
 	  "-o json also has the client's port, and the time in milliseconds.\n",
 	  run_slow, COMMAND_LOOKS },
 	{ "hot", "[--all]", "show the keys of the cluster with the most requests",

@@ -184,6 +184,8 @@ static const struct json_column node_columns[] = {
 	{ ">WORKERS", "workers", .format = json_cell_integer, .is_optional = true },
 	{ ">WEIGHT", "weight", .format = json_cell_integer, .is_optional = true },
 	{ "BUS", "control", .format = json_cell_text, .is_optional = true },
+	{ "RELEASE", "release", .format = json_cell_text, .is_optional = true },
+	{ "PORT", "port_kind", .format = json_cell_text, .is_optional = true },
 	{ 0 },
 };
 

@@ -209,7 +209,7 @@ static void slow_requests_say_who_asked_for_what(void)
 		node_address_ipv4(REQUEST_LOCAL_IPV4, 4000);
 	note(f, 0, REQUEST_NOTE_WORKER, "")->request_count = 32; /* nobody knows any more */
 	pass(f, 1);
-	json = slow_requests_json(f->log);
+	json = slow_requests_json(f->log, slow_requests_tcp_name(false, true));
 	requests = json_object_get(json, "requests");
 	CU_ASSERT_EQUAL_FATAL(json_array_size(requests), 3);
 	CU_ASSERT_TRUE(json_is_null(json_object_get(json_array_get(requests, 0), "operation")));
@@ -217,7 +217,9 @@ static void slow_requests_say_who_asked_for_what(void)
 	CU_ASSERT_PTR_NULL(json_object_get(json_array_get(requests, 0), "key"));
 	CU_ASSERT_EQUAL(
 		json_integer_value(json_object_get(json_array_get(requests, 0), "requests")), 32);
-	CU_ASSERT_STRING_EQUAL(text_of(json_array_get(requests, 1), "client"), "memcached");
+	CU_ASSERT_STRING_EQUAL(text_of(json_array_get(requests, 1), "client"), "Redis");
+	CU_ASSERT_STRING_EQUAL(slow_requests_tcp_name(true, false), "memcached");
+	CU_ASSERT_STRING_EQUAL(slow_requests_tcp_name(true, true), "TCP");
 	CU_ASSERT_STRING_EQUAL(text_of(json_array_get(requests, 1), "cause"), "worker");
 	CU_ASSERT_STRING_EQUAL(text_of(json_array_get(requests, 2), "client"), "10.77.0.1:4000");
 	CU_ASSERT_STRING_EQUAL(text_of(json_array_get(requests, 2), "operation"), "set");
@@ -238,7 +240,7 @@ static void a_slow_request_with_an_unknown_opcode_has_no_name(void)
 	for (size_t i = 0; i < sizeof(opcodes); i++)
 		note(f, 0, REQUEST_NOTE_WORKER, "key")->opcode = opcodes[i];
 	pass(f, 1);
-	json = slow_requests_json(f->log);
+	json = slow_requests_json(f->log, slow_requests_tcp_name(false, true));
 	for (size_t i = 0; i < sizeof(opcodes); i++) {
 		const json_t *request = json_array_get(json_object_get(json, "requests"), i);
 

@@ -272,6 +272,34 @@ static void nodes_are_listed_with_a_mark_at_the_one_asked(void)
 	ctl_run_fini(&run);
 }
 
+static void wide_nodes_have_their_release_and_port(void)
+{
+	static const struct fake_step steps[] = {
+		{ .request = "GET /v1/nodes",
+		  .status = 200,
+		  .reply = "{\"nodes\": [{\"name\": \"new\"}, {\"name\": \"old\"}, {\"name\": "
+			   "\"silent\"}]}" },
+		{ .request = "GET /v1/load", .status = 200, .reply = "{}" },
+		{ .request = "GET /v1/overview",
+		  .status = 200,
+		  .reply = "{\"nodes\": [{\"name\": \"silent\", \"error\": \"no answer\"},"
+			   " {\"name\": \"old\", \"error\": null, \"workers\": []}, {\"name\": "
+			   "\"new\","
+			   " \"error\": null, \"release\": \"0.7.0\", \"port_kind\": "
+			   "\"af_xdp\"}]}" },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("nodes", "--wide"));
+	CU_ASSERT_EQUAL(run.code, CTL_OK);
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "WEIGHT  BUS  RELEASE  PORT\nnew "));
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "0.7.0    af_xdp\nold "));
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "older    -\nsilent "));
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "-    -        -\n"));
+	ctl_run_fini(&run);
+}
+
 static void partitions_are_listed_all_or_of_one_node(void)
 {
 	static const struct fake_step steps[] = {
@@ -775,6 +803,7 @@ int main(void)
 		UNIT_TEST(check_exits_with_no_when_something_is_wrong),
 		UNIT_TEST(lost_items_can_be_left_out_of_the_check),
 		UNIT_TEST(nodes_are_listed_with_a_mark_at_the_one_asked),
+		UNIT_TEST(wide_nodes_have_their_release_and_port),
 		UNIT_TEST(partitions_are_listed_all_or_of_one_node),
 		UNIT_TEST(partitions_are_listed_when_their_load_is_not_known),
 		UNIT_TEST(a_node_without_partitions_is_not_one_that_is_not_there),
