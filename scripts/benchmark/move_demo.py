@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The last part of scripts/demo: a few short rounds of the benchmark of a move's source. Needs a network namespace of its own.
 
-    python3 -m benchmark.move_demo BUILD
+    python3 -m benchmark.move_demo BUILD SUMMARY
+
+It writes one sentence with the result into the file SUMMARY.
 """
 import os
 import pathlib
@@ -19,7 +21,7 @@ ROUNDS = 3
 PATIENT = ["--timeout", "20s", "--late-limit", "10s"]
 
 
-def main(build: pathlib.Path) -> None:
+def main(build: pathlib.Path, summary: pathlib.Path) -> None:
     rig = Rig(build, build, choose_layout(os.sched_getaffinity(0)), 0, {"storage.memory": "256M"}, PATIENT, has_disks=False)
     rig = placed(rig, "memif", copies=1, has_own_cpu=True)
     layout = rig.layout
@@ -34,11 +36,13 @@ def main(build: pathlib.Path) -> None:
     if layout.takes_turns:
         print(f"The generator had to share its CPU{'' if node.has_priority else ', without the priority that it gets under root'}, "
               "so its p99 includes its own waits. With three CPUs it has its own.")
+    summary.write_text(f"Without the kernel, partitions migrated at {found['mb_per_s']:,.0f} MB/s beside {found['requests_per_s']:,.0f} "
+                       f"requests a second, of which {rig.failed} failed.\n")
     sys.exit(bool(rig.failed or rig.wrong))
 
 
 if __name__ == "__main__":
     try:
-        main(pathlib.Path(sys.argv[1]))
+        main(pathlib.Path(sys.argv[1]), pathlib.Path(sys.argv[2]))
     except (Failed, OSError) as error:
         sys.exit(str(error))
