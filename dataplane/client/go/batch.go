@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 
+//go:build cgo
+
 // This file has the calls with many operations.
 
 package godwit
 
 import (
 	"context"
+	"errors"
 	"time"
 )
 
@@ -18,16 +21,14 @@ const partBytes = 8 << 20
 // no failures here, and appear only in the results.
 //
 // A long batch is sent in parts of at most 4,096 operations or about 8 MiB, and Options.Timeout
-// applies to each part. Give the context a deadline to limit the whole call.
+// applies to each part. Reads that time out after their part has received 8 MiB form another part.
+// Give the context a deadline to limit the whole call.
 func (c *Client) Batch(ctx context.Context, ops []Op) ([]Result, error) {
 	results := make([]Result, len(ops))
 	for start := 0; start < len(ops); {
-		end := start + partSize(ops[start:])
-		part := calls.Get().(*call)
-		part.ops, part.results = ops[start:end], results[start:end]
-		c.run(ctx, part)
-		start += len(part.ops)
-		part.release()
+		end := start + c.runPart(ctx, ops[start:start+partSize(ops[start:])], results[start:])
+		c.finishReads(ctx, ops[start:end], results[start:end])
+		start = end
 	}
 	var failed []*Error
 	for i := range results {
@@ -39,6 +40,41 @@ func (c *Client) Batch(ctx context.Context, ops []Op) ([]Result, error) {
 		return results, &BatchError{Failures: failed, Total: len(ops)}
 	}
 	return results, nil
+}
+
+// runPart executes the first operations, and returns how many. Options.MaxPending can limit them.
+func (c *Client) runPart(ctx context.Context, ops []Op, results []Result) int {
+	part := calls.Get().(*call)
+	defer part.release()
+	part.ops, part.results = ops, results[:len(ops)]
+	c.run(ctx, part)
+	return len(part.ops)
+}
+
+// finishReads repeats the reads of a part that were not served, as long as each attempt receives
+// partBytes. The sizes of values are unknown before they are read, so partSize cannot count them.
+func (c *Client) finishReads(ctx context.Context, ops []Op, results []Result) {
+	for received := valueBytes(results); received >= partBytes; {
+		var places []int
+		var reads []Op
+		for i, op := range ops {
+			if op.Kind.readsValue() && errors.Is(results[i].Err, ErrUnavailable) {
+				places, reads = append(places, i), append(reads, op)
+			}
+		}
+		again := make([]Result, len(reads))
+		for i := range again[:c.runPart(ctx, reads, again)] {
+			results[places[i]] = again[i]
+		}
+		received = valueBytes(again)
+	}
+}
+
+func valueBytes(results []Result) (bytes int) {
+	for i := range results {
+		bytes += len(results[i].Value)
+	}
+	return bytes
 }
 
 // partSize returns how many operations are sent next. Later ones would use up their timeout in the

@@ -19,6 +19,9 @@ const maxBlocked = 4
 
 // Ping returns the time of a round trip to the node at server, which is ADDRESS[:PORT], or to any
 // node if server is empty. It opens a session first, so it also checks the login.
+//
+// At most four calls of Ping and RemoveAll run at once. Give a Ping a deadline: one that is only
+// cancelled keeps its place until it is answered, or until Options.Timeout.
 func (c *Client) Ping(ctx context.Context, server string) (time.Duration, error) {
 	if strings.ContainsRune(server, 0) {
 		return 0, invalid("ping", "", "the address contains a NUL byte")
@@ -82,9 +85,11 @@ func (c *Client) block(ctx context.Context, name string, isWrite bool, work func
 	// The work begins only if the caller takes begun, so the caller knows whether it has.
 	begun, left, done := make(chan struct{}), make(chan struct{}), make(chan error, 1)
 	defer close(left)
+	// The library's waits end with the deadline too, or calls that have returned would use up the turns.
+	patience := c.patienceOf(ctx)
 	go func() {
 		defer func() { <-c.blocked }()
-		native, err := c.cluster.open(name, c.cluster.options.Timeout)
+		native, err := c.cluster.open(name, patience, patience)
 		if err == nil {
 			defer C.godwit_close(native)
 			select {

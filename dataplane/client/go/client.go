@@ -20,6 +20,7 @@ type Client struct {
 	handles []*handle
 	// This counts the operations whose callers have not returned yet.
 	pending atomic.Int64
+	room    *room
 	// Callers that find all handles locked take turns by this number.
 	turn atomic.Uint32
 	// This has an element for each running call that blocks in the library.
@@ -77,12 +78,13 @@ func connect(servers string, options Options) (*Client, error) {
 		return nil, err
 	}
 	c := &Client{cluster: record, blocked: make(chan struct{}, maxBlocked), closed: make(chan struct{})}
+	c.room = newRoom(options.MaxPendingBytes, c.closed)
 	for len(c.handles) < options.Handles {
 		wait := options.ConnectTimeout
 		if options.NoWait || len(c.handles) > 0 {
 			wait = 0
 		}
-		native, err := record.open("open", wait)
+		native, err := record.open("open", wait, options.Timeout)
 		if err != nil {
 			c.Close()
 			return nil, err
@@ -99,7 +101,8 @@ func connect(servers string, options Options) (*Client, error) {
 
 // Close ends all calls with ErrClosed, which for a write that was sent also matches
 // ErrOutcomeUnknown. It waits until the client's goroutines have ended. That is at once, unless
-// a Ping or a RemoveAll still awaits its answer. Close always returns nil, and may be repeated.
+// the request of a Ping or a RemoveAll still awaits its answer, which it can do after its call was
+// cancelled. Close always returns nil, and may be repeated.
 func (c *Client) Close() error {
 	if !c.isOpened() {
 		return nil
@@ -171,9 +174,41 @@ func (c *Client) run(ctx context.Context, wanted *call) {
 		}
 		wanted.results[i].Err, hasWork = err, hasWork || err == nil
 	}
-	if hasWork {
-		wanted.patience = c.patienceOf(ctx)
-		c.lockHandle().run(ctx, wanted, others == 0)
+	if !hasWork {
+		return
+	}
+	if bytes := wanted.largeBytes(); bytes > 0 {
+		if !c.room.tryTake(bytes) {
+			c.runAfterWaiting(ctx, wanted, bytes)
+			return
+		}
+		defer c.room.give(bytes)
+	}
+	wanted.patience = c.patienceOf(ctx)
+	c.lockHandle().run(ctx, wanted, others == 0)
+}
+
+// runAfterWaiting runs a call once there is room for its large values. The wait may take half of
+// the call's time, so that the other half is left for the transfer.
+func (c *Client) runAfterWaiting(ctx context.Context, wanted *call, bytes int64) {
+	// The library's own timeout would begin only after the wait.
+	limited, cancel := context.WithTimeout(ctx, c.cluster.options.Timeout)
+	defer cancel()
+	if cause := c.room.take(ctx, bytes, c.patienceOf(ctx)/2); cause != nil {
+		for i, op := range wanted.ops {
+			if wanted.results[i].Err == nil {
+				wanted.results[i].Err = notAdmitted(op.Kind.String(), op.Key, cause)
+			}
+		}
+		return
+	}
+	defer c.room.give(bytes)
+	wanted.patience = c.patienceOf(limited)
+	c.lockHandle().run(limited, wanted, false)
+	if ctx.Err() == nil {
+		for i := range wanted.ops {
+			wanted.results[i].Err = asTimeout(wanted.results[i].Err)
+		}
 	}
 }
 

@@ -13,6 +13,7 @@ package godwit
 import "C"
 
 import (
+	"fmt"
 	"net/netip"
 	"runtime"
 	"strings"
@@ -21,7 +22,7 @@ import (
 )
 
 const (
-	// MaxTimeout is the limit of Options.Timeout and Options.ConnectTimeout.
+	// MaxTimeout is the limit of Options.Timeout and Options.ConnectTimeout, which is 25 s.
 	MaxTimeout = C.GODWIT_TIMEOUT_MS_MAX * time.Millisecond
 
 	cpusPerHandle     = 4
@@ -46,8 +47,13 @@ type Options struct {
 	NoWait bool
 
 	// MaxPending limits the operations that wait for their results. Further ones fail at once
-	// with ErrBusy. The client keeps a copy of each one's value. The default is 65,536.
+	// with ErrBusy. The default is 65,536.
 	MaxPending int
+
+	// MaxPendingBytes limits the client's copies of values over 2 KiB that it is writing. Further
+	// such writes wait for at most half of their time, and then fail with ErrBusy. One value may
+	// exceed the limit. The default is 16 MiB.
+	MaxPendingBytes int
 
 	// Handles is the number of sockets, and so of the CPUs that can work for the client at once.
 	// The default is one for every four of GOMAXPROCS, and at most 16.
@@ -72,6 +78,18 @@ type Login struct {
 	Lifetime time.Duration
 }
 
+// String leaves the secret out, so that a program may log its options.
+func (l Login) String() string {
+	type withoutMethods Login
+	if l.Secret != "" {
+		l.Secret = "(hidden)"
+	}
+	return fmt.Sprintf("%+v", withoutMethods(l))
+}
+
+// GoString does the same for the format %#v.
+func (l Login) GoString() string { return "godwit.Login" + l.String() }
+
 // complete checks the options, and fills in the defaults.
 func (o *Options) complete(servers string) error {
 	texts, lifetime := servers, time.Duration(0)
@@ -89,6 +107,8 @@ func (o *Options) complete(servers string) error {
 		return invalid("open", "", "ConnectTimeout is 1ms to %v, not %v", MaxTimeout, o.ConnectTimeout)
 	case o.MaxPending < 0 || o.MaxPending > maxMaxPending:
 		return invalid("open", "", "MaxPending is 1 to %d, not %d", maxMaxPending, o.MaxPending)
+	case o.MaxPendingBytes < 0:
+		return invalid("open", "", "MaxPendingBytes is positive, not %d", o.MaxPendingBytes)
 	case o.Handles < 0 || o.Handles > maxHandles:
 		return invalid("open", "", "Handles is 1 to %d, not %d", maxHandles, o.Handles)
 	}
@@ -100,6 +120,7 @@ func (o *Options) complete(servers string) error {
 	setDefault(&o.Timeout, time.Second)
 	setDefault(&o.ConnectTimeout, 3*time.Second)
 	setDefault(&o.MaxPending, 65536)
+	setDefault(&o.MaxPendingBytes, 16<<20)
 	return nil
 }
 
@@ -163,12 +184,13 @@ func (c *cluster) release() {
 }
 
 // open returns a new handle of the library. It blocks until a node has sent the partition map, but
-// at most for wait, which may be 0. name is that of the call, for an error.
-func (c *cluster) open(name string, wait time.Duration) (*C.struct_godwit, error) {
+// at most for wait, which may be 0. The handle's operations end after timeout. name is that of the
+// call, for an error.
+func (c *cluster) open(name string, wait, timeout time.Duration) (*C.struct_godwit, error) {
 	var texts cStrings
 	defer texts.free()
 	options := C.struct_godwit_options{struct_size: C.sizeof_struct_godwit_options,
-		timeout_ms: C.uint32_t(milliseconds(c.options.Timeout)), connect_timeout_ms: C.uint32_t(milliseconds(wait)),
+		timeout_ms: C.uint32_t(milliseconds(timeout)), connect_timeout_ms: C.uint32_t(milliseconds(wait)),
 		pending_max: C.uint32_t(c.options.MaxPending), no_wait: wait == 0}
 	if c.options.LocalAddr.IsValid() {
 		options.local_address = texts.add(c.options.LocalAddr.Unmap().String())
@@ -203,8 +225,12 @@ func (c *cluster) reason(native *C.struct_godwit, code status) string {
 	if c.security == nil {
 		return ""
 	}
-	if C.godwit_tls_copy_error(c.security, &text[0], C.size_t(len(text))); text[0] != 0 {
-		return "the login has failed: " + C.GoString(&text[0])
+	if C.godwit_tls_copy_error(c.security, &text[0], C.size_t(len(text))); text[0] == 0 {
+		return ""
 	}
-	return ""
+	reason := "the login has failed: " + C.GoString(&text[0])
+	if c.options.Login.CAFile == "" && strings.Contains(reason, "issuer") {
+		return join(reason, "set Login.CAFile to the cluster's ca.pem")
+	}
+	return reason
 }

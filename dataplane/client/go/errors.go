@@ -8,6 +8,7 @@ package godwit
 import "C"
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -33,8 +34,8 @@ var (
 	// ErrTooFewCopies means that fewer copies of the key are in step than cluster.copies_min
 	// demands for a write. The error also matches ErrUnavailable.
 	ErrTooFewCopies = fmt.Errorf("too few copies: %w", ErrUnavailable)
-	// ErrBusy means that Options.MaxPending operations are waiting already. The error also
-	// matches ErrUnavailable.
+	// ErrBusy means that Options.MaxPending operations are waiting already, or that a large value
+	// has waited in vain for room under Options.MaxPendingBytes. The error also matches ErrUnavailable.
 	ErrBusy = fmt.Errorf("busy: %w", ErrUnavailable)
 	// ErrDenied means that the login was refused, or that the user lacks the right or the key.
 	ErrDenied = errors.New("access denied")
@@ -109,6 +110,11 @@ func (e *BatchError) Is(target error) bool {
 	return false
 }
 
+// As gives the first failure to errors.As.
+func (e *BatchError) As(target any) bool {
+	return len(e.Failures) > 0 && errors.As(e.Failures[0], target)
+}
+
 type status = C.enum_godwit_status
 
 const checkAdvice = "'godwitctl cluster check' says what is wrong"
@@ -118,7 +124,7 @@ var failures = map[status]struct {
 	advice string
 }{
 	C.GODWIT_NOT_A_NUMBER:     {ErrNotANumber, "store a decimal number of at most 64 bits there first"},
-	C.GODWIT_TOO_LARGE:        {ErrTooLarge, "store it in several items, or compress it"},
+	C.GODWIT_TOO_LARGE:        {ErrTooLarge, "store it in several items, or compress it. The result of Append or Prepend must fit one datagram"},
 	C.GODWIT_NO_SPACE:         {ErrNoSpace, "delete items, let them expire, or add nodes"},
 	C.GODWIT_BAD_REQUEST:      {ErrUnsupported, "install the libgodwit of the server's release"},
 	C.GODWIT_UNSUPPORTED:      {ErrUnsupported, "upgrade all nodes"},
@@ -126,9 +132,9 @@ var failures = map[status]struct {
 	C.GODWIT_RETRY:            {ErrUnavailable, "try again later"},
 	C.GODWIT_UNAVAILABLE:      {ErrUnavailable, checkAdvice},
 	C.GODWIT_TOO_FEW_COPIES:   {ErrTooFewCopies, checkAdvice},
-	C.GODWIT_DENIED:           {ErrDenied, "set Options.Login to a user who has this right and this key"},
+	C.GODWIT_DENIED:           {ErrDenied, "set Options.Login to a user that the cluster knows, and that may do this"},
 	C.GODWIT_UNKNOWN:          {ErrOutcomeUnknown, "repeat it only if it may be executed twice"},
-	C.GODWIT_TIMEOUT:          {ErrUnavailable, "try again, or allow more time"},
+	C.GODWIT_TIMEOUT:          {ErrUnavailable, "try again, or raise Options.Timeout and the context's deadline"},
 	C.GODWIT_NO_SERVER:        {ErrUnavailable, "check that godwitd runs at this address, and that its UDP ports can be reached"},
 	C.GODWIT_INVALID_ARGUMENT: {ErrInvalid, "give up to 16 servers as HOST, HOST:PORT or [IPV6]:PORT, with names that have an address"},
 	C.GODWIT_NO_MEMORY:        {ErrUnavailable, "give this process more memory"},
@@ -156,6 +162,27 @@ func interrupted(name, key string, cause error, isUnknown bool) *Error {
 			text: cause.Error() + "; the write was sent, and may be executed"}
 	}
 	return &Error{Op: name, Key: key, cause: cause, text: cause.Error() + "; nothing was changed"}
+}
+
+// notAdmitted returns the error of an operation whose wait for room has ended with cause.
+func notAdmitted(name, key string, cause error) *Error {
+	if cause == errNoRoom {
+		return failure(name, key, C.GODWIT_BUSY, "write fewer large values at once, or raise Options.Timeout")
+	}
+	return interrupted(name, key, cause, false)
+}
+
+// asTimeout turns the error of an expired context into the one that Options.Timeout would have
+// caused. It returns other errors unchanged.
+func asTimeout(err error) error {
+	expired, isFailure := err.(*Error)
+	switch {
+	case !isFailure || expired.cause != context.DeadlineExceeded:
+		return err
+	case expired.kind == ErrOutcomeUnknown:
+		return failure(expired.Op, expired.Key, C.GODWIT_UNKNOWN, "")
+	}
+	return failure(expired.Op, expired.Key, C.GODWIT_TIMEOUT, "")
 }
 
 func invalid(name, key, format string, arguments ...any) *Error {

@@ -14,6 +14,12 @@ func (c *Client) Sent() (count int) {
 	return count
 }
 
+// HeldBytes returns the bytes of large values that the library has.
+func (c *Client) HeldBytes() int64 { return c.room.used.Load() }
+
+// Pending returns how many operations have begun and not returned.
+func (c *Client) Pending() int64 { return c.pending.Load() }
+
 // Watch returns how many sent calls wait at the first handle, and whether its socket is watched.
 func (c *Client) Watch() (waiting int, isWatched bool) {
 	h := c.handles[0]

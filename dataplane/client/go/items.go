@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 
+//go:build cgo
+
 // This file has a method for each operation on one key.
 
 package godwit

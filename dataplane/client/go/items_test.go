@@ -192,3 +192,15 @@ func TestWrongOptions(t *testing.T) {
 	c := open(t, godwit.Options{LocalAddr: netip.MustParseAddr("127.0.0.2")})
 	equal(t, must(c.Ping(ctx, server)) > 0, true)
 }
+
+func TestAPrintedLoginHidesItsSecret(t *testing.T) {
+	login := &godwit.Login{Admin: "a:7781", Secret: "sesame"}
+	text := fmt.Sprintf("%v %+v %#v %+v", login, *login, login, godwit.Options{Login: login})
+	equal(t, []int{strings.Count(text, "sesame"), strings.Count(text, "a:7781")}, []int{0, 4})
+}
+
+func TestABatchErrorGivesItsFirstFailure(t *testing.T) {
+	var failure *godwit.Error
+	_, err := open(t, godwit.Options{}).Batch(ctx, []godwit.Op{{Kind: godwit.OpGet, Key: "k"}, {Kind: godwit.OpSet, Key: "bad", TTL: -time.Second}})
+	equal(t, errors.As(err, &failure) && failure.Key == "bad", true)
+}

@@ -125,6 +125,8 @@ var kinds = [...]struct {
 
 func (k Kind) isValid() bool { return k > 0 && int(k) < len(kinds) }
 
+func (k Kind) readsValue() bool { return k == OpGet || k == OpGetItem || k == OpGetAndTouch }
+
 // String returns the name that errors use for the operation.
 func (k Kind) String() string {
 	if !k.isValid() {

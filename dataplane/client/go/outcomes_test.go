@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand"
+	"net"
 	"os"
 	"runtime"
 	"strconv"
@@ -107,7 +108,7 @@ func TestTheTimeoutEndsACallWithoutADeadline(t *testing.T) {
 	is(t, errorOf(c.Increment(ctx, "n", 1)), godwit.ErrOutcomeUnknown)
 	_, err := c.Get(ctx, "n")
 	is(t, err, godwit.ErrUnavailable)
-	equal(t, err.Error(), `godwit: get "n": timed out, nothing was changed; try again, or allow more time`)
+	equal(t, err.Error(), `godwit: get "n": timed out, nothing was changed; try again, or raise Options.Timeout and the context's deadline`)
 }
 
 func TestACancelledWriteThatWasNotSentIsNeverSent(t *testing.T) {
@@ -199,6 +200,85 @@ func TestABatchUsesTheRoomThatIsLeft(t *testing.T) {
 	resume()
 	is(t, <-other, nil)
 	is(t, <-batch, nil)
+}
+
+func TestLargeWritesWaitForRoomWithoutACopy(t *testing.T) {
+	const writers, size, limit = 200, 500_000, 2_000_000
+	c := openWithSession(t, godwit.Options{MaxPendingBytes: limit})
+	resume := stopNode(t)
+	value := make([]byte, size)
+	var results []chan error
+	for i := 0; i < writers; i++ {
+		results = append(results, start(func() error { return errorOf(c.Set(ctx, "large", value, 0)) }))
+	}
+	waitUntil(t, "all writes wait", func() bool { return c.Pending() == writers && c.Sent() == limit/size })
+	equal(t, c.HeldBytes(), limit)
+
+	short, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	is(t, errorOf(c.Set(short, "never", value, 0)), godwit.ErrBusy)
+	cancellable, cancel := context.WithCancel(ctx)
+	cancelled := start(func() error { return errorOf(c.Set(cancellable, "never", value, 0)) })
+	small := start(func() error { return errorOf(c.Set(ctx, "small", nil, 0)) })
+	waitUntil(t, "a small write has passed", func() bool { return c.Pending() == writers+2 && c.Sent() == limit/size+1 })
+	cancel()
+	is(t, <-cancelled, context.Canceled)
+
+	resume()
+	for _, result := range append(results, small) {
+		is(t, <-result, nil)
+	}
+	equal(t, c.HeldBytes(), 0)
+	is(t, errorOf(c.Get(ctx, "never")), godwit.ErrNotFound)
+}
+
+func TestTheWaitForRoomCountsAgainstTheTimeout(t *testing.T) {
+	const timeout = 4 * time.Second
+	c := openWithSession(t, godwit.Options{MaxPendingBytes: 1, Timeout: timeout})
+	stopNode(t)
+	value := make([]byte, 100_000)
+	cancellable, cancel := context.WithCancel(ctx)
+	first := start(func() error { return errorOf(c.Set(cancellable, "first", value, 0)) })
+	waitUntil(t, "the room is full", func() bool { return c.HeldBytes() > 0 })
+	time.AfterFunc(timeout*3/8, cancel)
+	begun := time.Now()
+	_, err := c.Set(ctx, "second", value, 0)
+	is(t, err, godwit.ErrUnavailable)
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, godwit.ErrBusy) || time.Since(begun) > timeout*5/4 {
+		t.Errorf("after %v: %v", time.Since(begun), err)
+	}
+	is(t, <-first, context.Canceled)
+}
+
+// One attempt cannot receive all these values within the timeout.
+func TestABatchOfLargeReadsOutlastsTheTimeout(t *testing.T) {
+	must(open(t, godwit.Options{}).Set(ctx, "large", make([]byte, 500_000), 0))
+	ops := make([]godwit.Op, 2000)
+	for i := range ops {
+		ops[i] = godwit.Op{Kind: godwit.OpGet, Key: "large"}
+	}
+	c := must(godwit.Open(ctx, server, nil))
+	defer c.Close()
+	results, err := c.Batch(ctx, ops)
+	is(t, err, nil)
+	for _, result := range results {
+		equal(t, len(result.Value), 500_000)
+	}
+}
+
+func TestPingsOfASilentAddressDoNotHoldUpOthers(t *testing.T) {
+	c := open(t, godwit.Options{})
+	silent := must(net.ListenPacket("udp", "127.0.0.1:0"))
+	defer silent.Close()
+	for i := 0; i < 8; i++ {
+		short, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
+		_, err := c.Ping(short, silent.LocalAddr().String())
+		cancel()
+		equal(t, err != nil, true)
+	}
+	short, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	must(c.Ping(short, ""))
 }
 
 func TestAnIdleClientSleeps(t *testing.T) {

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 
+//go:build cgo
+
 // This file gives the library its turns: when a datagram arrives, and when its timer is due.
 //
 // At most one goroutine watches a handle's socket, in Go's network poller, and collects the results
