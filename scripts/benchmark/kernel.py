@@ -124,19 +124,6 @@ class Kernel:
             for name, (kind, batch) in KINDS.items():
                 self.note(server, f"redis_{name}", TCP, partial(self.ask_redis, kind, batch))
 
-    # ---- all ----
-
-    def by_batch(self) -> dict[str, dict[int, float]]:
-        """GETs a second by how many are in a request."""
-        best = self.run.best_by_batch
-        with self.godwit_sockets():
-            found = {"Godwit, UDP sockets": best(lambda ops: self.measure_godwit("127.0.0.1", "--ops", ops))}
-        with self.loaded_memcached():
-            found["memcached, TCP multi-get"] = best(lambda ops: self.ask_memcached("text", "get", ops))
-        with self.loaded_redis():
-            found["Redis, TCP pipeline"] = best(lambda ops: self.ask_redis("get", ops))
-        return found
-
 
 @contextlib.contextmanager
 def kernel(run: Run) -> Iterator[Kernel]:

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Drawings of results by gnuplot, as SVG without a background, in colours that can be read on light and on dark pages."""
 import pathlib
+import re
 import shutil
+import statistics
 import subprocess
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from benchmark.process import Failed
@@ -15,6 +17,9 @@ LEGEND = {"Redis' port, owner": "Godwit, cluster clients", "Redis' port": "Godwi
           "memcached's port": "Godwit as memcached"}
 # Readers of results.json know Valkey's costs by this name too.
 VALKEY_ALIAS = "Valkey, encrypted"
+# The README's chart has these rows of the part batches.
+THROUGHPUT_BARS = {"Godwit, memif": "Godwit, bypass (memif)", "Godwit, UDP sockets": "Godwit, UDP sockets",
+                   "Godwit, TCP MGET": "Godwit, Redis protocol", "Valkey, TCP MGET": "Valkey", "memcached, TCP multi-get": "memcached"}
 
 STYLE = f"""
 set terminal svg size 760,440 dynamic enhanced font "sans-serif,14" linewidth 1.5
@@ -63,6 +68,62 @@ set logscale y
 set format y "%g"
 set xrange [1:28]
 set xtics (1, 2, 4, 8, 16, 28)""", [line(number, name) for number, name in enumerate(found)], series))
+
+
+def bars(title: str, rows: Sequence[tuple[str, float]], end: float, text_of: Callable[[float], str]) -> str:
+    """Returns a panel of horizontal bars from 0 to at most 'end', each with its value. Those of Godwit are blue, and the others orange."""
+    names = ", ".join(f'"{name}" {at}' for at, (name, _) in enumerate(rows))
+    table = "".join(f'{at} {value} 0x{COLOURS[not name.startswith("Godwit")][1:]} "{text_of(value)}"\n'
+                    for at, (name, value) in enumerate(rows)) + "e\n"
+    return f"""
+set title "{title}" offset 0,-0.6
+set xrange [0:{end * 1.3}]
+set yrange [{len(rows) - 0.4}:-0.6]
+set ytics ({names}) scale 0
+plot '-' using 2:1:(0):2:($1-0.33):($1+0.33):3 with boxxyerror linecolor rgb variable, \
+    '-' using 2:1:4 with labels left offset 0.5,0 textcolor rgb "{TEXT}"
+{table}{table}"""
+
+
+def draw_bars(path: pathlib.Path, title: str, height: int, left: float, panels: Sequence[str]) -> None:
+    """The panels stand side by side, and only the first names its rows. 'left' is the share of the width for those names."""
+    unnamed = [re.sub(r"set ytics .*", "unset ytics", each) for each in panels[1:]]
+    draw_file(path, f"""
+set terminal svg size 760,{height} dynamic enhanced font "sans-serif,14"
+set output "{path}"
+set multiplot layout 1,{len(panels)} margins {left},0.99,0.03,{1 - 62 / height} spacing 0.02 title "{title}" textcolor rgb "{TEXT}"
+set border 2
+set style fill solid noborder
+unset key
+unset grid
+unset xtics
+""" + "".join([panels[0], *unnamed]) + "unset multiplot\n")
+
+
+def draw_throughput(found: dict[str, dict[Any, float]], path: pathlib.Path) -> None:
+    """The keys of a row are numbers in a run, and texts once results.json has been read."""
+    rates = {title: {int(keys): rate / 1e6 for keys, rate in found[name].items()}
+             for name, title in THROUGHPUT_BARS.items() if name in found}
+    panels = []
+    for keys, title in (1, "one key in a request"), (16, "16 keys in a request"):
+        rows = [(name, by_keys[keys]) for name, by_keys in rates.items()]
+        panels.append(bars(title, rows, max(rate for _, rate in rows), lambda rate: f"{rate:.2f}" if rate < 1 else f"{rate:.1f}"))
+    draw_bars(path, "Million keys read in a second of one core; more is better", 250, 0.25, panels)
+
+
+def draw_joins(rounds: Sequence[dict[str, dict[str, float]]], path: pathlib.Path) -> None:
+    """Both panels of latency have one scale."""
+    def rows(figure: str) -> list[tuple[str, float]]:
+        return [(name, statistics.median(each[name][figure] for each in rounds)) for name in rounds[0]]
+
+    def text_of(ms: float) -> str:
+        return f"{ms:.1f}" if ms < 10 else f"{ms:.0f}"
+
+    slowest, longest = (max(value for _, value in rows(figure)) for figure in ("p99", "the move"))
+    draw_bars(path, "A fourth node joins under load, in milliseconds; less is better", 150, 0.1,
+              [bars("p99 latency before", rows("p99 before"), slowest, text_of),
+               bars("p99 latency meanwhile", rows("p99"), slowest, text_of),
+               bars("length of the migration", rows("the move"), longest, text_of)])
 
 
 def draw_latency(found: dict[str, Any], path: pathlib.Path) -> None:
@@ -134,9 +195,11 @@ set ylabel "microseconds (logarithmic)"
 """ + 'unset key\nunset ylabel\nset format y ""\n'.join(panels) + "unset multiplot\n")
 
 
-DRAWINGS = {"gets_by_batch": (draw_batches, "gets-by-batch.svg"), "latency_by_load": (draw_latency, "latency-by-load.svg"),
-            "migration_timeline": (draw_timeline, "migration-timeline.svg"), "move_timeline": (draw_timeline, "move.svg"),
-            "cost_by_size": (draw_costs, "cost-by-size.svg")}
+# Each row has a name in the results, the function that draws it, and the file.
+DRAWINGS: list[tuple[str, Callable[[Any, pathlib.Path], None], str]] = [
+    ("gets_by_batch", draw_batches, "gets-by-batch.svg"), ("gets_by_batch", draw_throughput, "throughput.svg"),
+    ("latency_by_load", draw_latency, "latency-by-load.svg"), ("migration_timeline", draw_timeline, "migration-timeline.svg"),
+    ("move_timeline", draw_timeline, "move.svg"), ("cost_by_size", draw_costs, "cost-by-size.svg"), ("joins", draw_joins, "join.svg")]
 
 
 def draw(result: dict[str, Any], folder: pathlib.Path) -> None:
@@ -145,6 +208,6 @@ def draw(result: dict[str, Any], folder: pathlib.Path) -> None:
         print("  plots: skipped, gnuplot is not installed (scripts/install-deps bench)")
         return
     folder.mkdir(parents=True, exist_ok=True)
-    for name, (function, file) in DRAWINGS.items():
+    for name, function, file in DRAWINGS:
         if name in result:
             function(result[name], folder / file)
