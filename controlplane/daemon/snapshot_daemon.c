@@ -15,6 +15,7 @@
 #include "controlplane/join/contract.h"
 #include "controlplane/recovery/contract.h"
 #include "controlplane/snapshot/snapshot_advice.h"
+#include "controlplane/snapshot/snapshot_convert.h"
 #include "controlplane/snapshot/snapshot_found.h"
 #include "controlplane/snapshot/snapshot_load.h"
 
@@ -70,6 +71,20 @@ static bool ask_for_time(struct snapshot_daemon *daemon, uint64_t progress)
 	return true;
 }
 
+static bool is_signalled(const struct snapshot_daemon *daemon)
+{
+	return __atomic_load_n(&daemon->options.guard->signal, __ATOMIC_RELAXED) != 0;
+}
+
+static bool goes_on_loading(void *context, uint64_t bytes)
+{
+	struct snapshot_daemon *daemon = context;
+
+	__atomic_store_n(&daemon->options.guard->progress, bytes, __ATOMIC_RELAXED);
+	ask_for_time(daemon, bytes);
+	return !is_signalled(daemon);
+}
+
 /* ---- the file at the start ---- */
 
 /* The reader has the problem. */
@@ -81,20 +96,11 @@ static int refuse_file(const struct snapshot_daemon *daemon, enum snapshot_outco
 	return -1;
 }
 
-static int open_file(struct snapshot_daemon *daemon, char *error, size_t error_size)
+static int find_file(struct snapshot_daemon *daemon, char *error, size_t error_size)
 {
-	char problem[SNAPSHOT_FILE_PROBLEM_SIZE];
-	int result = snapshot_file_open(&daemon->file, daemon->options.options->storage_snapshot,
-					problem);
-	enum snapshot_outcome outcome;
+	enum snapshot_outcome outcome = snapshot_found_open(
+		&daemon->found, snapshot_file_path(daemon->file), daemon->options.options);
 
-	if (result != 0) {
-		snprintf(error, error_size, "storage.snapshot: %s%s", problem,
-			 result == -EROFS ? ". Under systemd, name it in ReadWritePaths=" : "");
-		return -1;
-	}
-	outcome = snapshot_found_open(&daemon->found, snapshot_file_path(daemon->file),
-				      daemon->options.options);
 	if (outcome != SNAPSHOT_GOOD)
 		return refuse_file(daemon, outcome, error, error_size);
 	snapshot_found_warn(&daemon->found, snapshot_file_path(daemon->file), daemon->options.log);
@@ -102,6 +108,65 @@ static int open_file(struct snapshot_daemon *daemon, char *error, size_t error_s
 		snapshot_file_adopt(daemon->file, daemon->found.reader.fd,
 				    daemon->found.reader.head.id);
 	return 0;
+}
+
+/* Rewrites a single node's file for this node's partitions, and finds the new file. After a signal
+ * it returns 0 with the old file, which is not loaded because the start ends.
+ */
+static int convert_file(struct snapshot_daemon *daemon, char *error, size_t error_size)
+{
+	const char *path = snapshot_file_path(daemon->file);
+	const struct snapshot_convert_options options = {
+		.file = daemon->file,
+		.info = &daemon->found.info,
+		.id = world_random_u64(daemon->options.world),
+		.partition_count = daemon->options.options->storage_partitions,
+		.has_slots = options_have_slots(daemon->options.options),
+		.goes_on = goes_on_loading,
+		.context = daemon,
+	};
+	enum snapshot_outcome outcome = SNAPSHOT_GOOD;
+	int result;
+
+	log_info(daemon->options.log, "snapshot",
+		 "rewrites the file of a single node, because its keys belong to other partitions "
+		 "now. The items get new versions",
+		 "items=%" PRIu64 " partitions=%u slots=%s", daemon->found.reader.head.items,
+		 options.partition_count, options.has_slots ? "on" : "off");
+	result = snapshot_convert(&options);
+	if (result == -ECANCELED)
+		return 0;
+	if (result == -EBADMSG)
+		outcome = snapshot_found_verify(&daemon->found, path,
+						world_unix_ms(daemon->options.world));
+	if (outcome != SNAPSHOT_GOOD)
+		return refuse_file(daemon, outcome, error, error_size);
+	if (result != 0) {
+		snprintf(error, error_size,
+			 "cannot rewrite %.160s for this node's partitions (%s): %s, and start "
+			 "again",
+			 path, strerror(-result), snapshot_remedy(result));
+		return -1;
+	}
+	snapshot_found_close(&daemon->found);
+	daemon->found = (struct snapshot_found){ 0 };
+	return find_file(daemon, error, error_size);
+}
+
+static int open_file(struct snapshot_daemon *daemon, char *error, size_t error_size)
+{
+	char problem[SNAPSHOT_FILE_PROBLEM_SIZE];
+	int result = snapshot_file_open(&daemon->file, daemon->options.options->storage_snapshot,
+					problem);
+
+	if (result != 0) {
+		snprintf(error, error_size, "storage.snapshot: %s%s", problem,
+			 result == -EROFS ? ". Under systemd, name it in ReadWritePaths=" : "");
+		return -1;
+	}
+	if (find_file(daemon, error, error_size) != 0)
+		return -1;
+	return daemon->found.needs_conversion ? convert_file(daemon, error, error_size) : 0;
 }
 
 int snapshot_daemon_create(struct snapshot_daemon **daemon,
@@ -144,11 +209,6 @@ const struct cluster_snapshot *snapshot_daemon_kept(const struct snapshot_daemon
 }
 
 /* ---- the start ---- */
-
-static bool is_signalled(const struct snapshot_daemon *daemon)
-{
-	return __atomic_load_n(&daemon->options.guard->signal, __ATOMIC_RELAXED) != 0;
-}
 
 static void wait_for_workers(void *context)
 {
@@ -315,15 +375,6 @@ static int start_scheduler(struct snapshot_daemon *daemon, struct dataplane *dat
 		pause_shortly();
 	}
 	return start_ticks(daemon) == 0 ? 0 : -1;
-}
-
-static bool goes_on_loading(void *context, uint64_t bytes)
-{
-	struct snapshot_daemon *daemon = context;
-
-	__atomic_store_n(&daemon->options.guard->progress, bytes, __ATOMIC_RELAXED);
-	ask_for_time(daemon, bytes);
-	return !is_signalled(daemon);
 }
 
 int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *dataplane,

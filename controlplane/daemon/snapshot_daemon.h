@@ -26,7 +26,7 @@ struct snapshot_daemon_options {
  */
 struct snapshot_daemon;
 
-/* Locks the path, and reads all of the file but its items. */
+/* Locks the path, and reads all of the file but its items. Rewrites a single node's file if it has other partitions than this node. */
 int snapshot_daemon_create(struct snapshot_daemon **daemon,
 			   const struct snapshot_daemon_options *options, char *error,
 			   size_t error_size);

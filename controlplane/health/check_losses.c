@@ -80,9 +80,11 @@ static void check_partitions(struct findings *f, const struct partition_loss *lo
 		utc_text(time, loss->last_ms, UTC_SECONDS), since,
 		loss->causes & LOSS_EMPTY ? empty : "", file,
 		loss->causes & LOSS_OLD_COPY ? " Taken from a copy that was left out earlier." : "",
-		loss->causes & LOSS_OTHER_CLUSTER ? " A snapshot was of another cluster or a "
-						    "single node: see that node's log."
-						  : "",
+		loss->causes & LOSS_OTHER_CLUSTER
+			? " A snapshot was of another cluster or a single node. Its node keeps it, "
+			  "and names it in its log: to add its items, run godwitctl snapshot "
+			  "export FILE | godwitctl import --keep."
+			: "",
 		loss->causes & LOSS_FORGOTTEN_VOTE ? " Most voters had lost their votes, so a "
 						     "later owner may have had newer items."
 						   : "",

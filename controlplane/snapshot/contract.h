@@ -10,6 +10,7 @@
 
 #include "controlplane/snapshot/kept_file.h"
 #include "controlplane/snapshot/snapshot_advice.h"
+#include "controlplane/snapshot/snapshot_convert.h"
 #include "controlplane/snapshot/snapshot_found.h"
 #include "controlplane/snapshot/snapshot_load.h"
 #include "controlplane/snapshot/snapshot_scheduler.h"

@@ -116,6 +116,10 @@ static enum snapshot_outcome read_cluster(struct snapshot_found *found,
 
 static bool takes_partitions(const struct options *options, const struct snapshot_info *info)
 {
+	/* A cluster has its number for life, so the file of a single node must not lower it. */
+	if (!info->cluster && options->cluster_listen.port != 0 &&
+	    info->partition_count < options->storage_partitions)
+		return false;
 	if (options->partitions_origin != PARTITIONS_SET)
 		return options->partitions_origin == PARTITIONS_BY_WORKERS;
 	return options->cluster_listen.port != 0 &&
@@ -156,14 +160,17 @@ enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const ch
 	    found->reader.head.has_slots == has_slots)
 		return read_cluster(found, options);
 	has_items = snapshot_info_total(&found->info).items > 0;
-	found->is_left_out = has_items && found->reader.head.has_slots == has_slots &&
-			     options->partitions_origin == PARTITIONS_OF_CLUSTER;
+	found->is_left_out = has_items && options->partitions_origin == PARTITIONS_OF_CLUSTER &&
+			     (!found->info.cluster || found->reader.head.has_slots == has_slots);
 	/* as when a service is configured after its first start, or a founder has given way to an older cluster */
 	if ((!has_items || found->is_left_out) &&
 	    (!found->info.cluster || options->partitions_origin == PARTITIONS_OF_CLUSTER)) {
 		found->info.row_count = found->info.previous_count = 0;
 		return SNAPSHOT_GOOD;
 	}
+	found->needs_conversion = !found->info.cluster;
+	if (found->needs_conversion)
+		return SNAPSHOT_GOOD;
 	if (found->reader.head.has_slots != has_slots) {
 		snprintf(found->reader.problem, SNAPSHOT_PROBLEM_SIZE, "it was saved %s",
 			 node_slots_advice(!has_slots));

@@ -19,6 +19,10 @@ struct snapshot_found {
 	struct snapshot_salvage salvage;
 	/* The file has items, and the node joins another cluster, which has other partitions. */
 	bool is_left_out;
+	/* A single node has saved items in other partitions than this node places them in. The file
+	 * cannot be loaded before snapshot_convert() has rewritten it.
+	 */
+	bool needs_conversion;
 };
 
 /* Gives the options the number of partitions of their snapshot, unless they insist on another one. snapshot_found_open() reports a bad file. */

@@ -82,7 +82,8 @@ static void take_sections(struct pass *pass)
 			take_section(pass, &section, buffer.bytes);
 		else if (outcome != SNAPSHOT_NONE)
 			note(pass, outcome, pass->reader.problem);
-	} while (outcome == SNAPSHOT_GOOD || outcome == SNAPSHOT_DAMAGED);
+	} while ((outcome == SNAPSHOT_GOOD || outcome == SNAPSHOT_DAMAGED) &&
+		 !pass->salvage->is_cancelled);
 	free(buffer.bytes);
 }
 

@@ -15,6 +15,8 @@ struct snapshot_salvage {
 	const bool *is_left_out;
 	/* Unless this is NULL, it is read instead of the file. */
 	const struct snapshot_input *input;
+	/* If 'take' sets this, the reading ends after the present section. */
+	bool is_cancelled;
 
 	/* The result: */
 	struct snapshot_head head; /* all 0 if it is damaged */

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A cluster with Redis' slots serves every kind of client, and never mixes with nodes or snapshots without slots.
+# A cluster with Redis' slots serves every kind of client, and never mixes with nodes or members' snapshots without slots.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/resp_lib.sh
@@ -84,7 +84,7 @@ says() {
 
 # ---- the two kinds ----
 
-test_a_snapshot_of_the_other_kind_is_refused_and_a_backup_is_the_way() {
+test_a_single_node_changes_its_kind_with_its_snapshot_or_a_backup() {
 	local kind HAS_DISKS=1
 	net_create a
 	start 4 plain
@@ -93,10 +93,14 @@ test_a_snapshot_of_the_other_kind_is_refused_and_a_backup_is_the_way() {
 		at 4 backup "$WORK/backup" >"$WORK/output"
 		node_stop a/4
 		cp "$WORK/4.snapshot" "$WORK/before"
-		is_refused "${ADVICE[$kind]}" 4 "${OTHER[$kind]}" --check-config
-		is_refused "${ADVICE[$kind]}" 4 "${OTHER[$kind]}"
+		launch 4 "${OTHER[$kind]}" --check-config
+		node_end a/4
+		expect_equal "exit code of --check-config" "$NODE_CODE" 0
 		cmp "$WORK/4.snapshot" "$WORK/before"
-		expect_equal "exported items" "$("$GODWITCTL" snapshot export "$WORK/before" 2>"$WORK/output" | wc -l)" 1260
+		start 4 "${OTHER[$kind]}"
+		wait_until 30 node_is_ready a/4
+		client check 127.0.0.4
+		node_stop a/4
 		rm "$WORK/4.snapshot"
 		start 4 "${OTHER[$kind]}"
 		at 4 restore "$WORK/backup" >"$WORK/output"

@@ -81,7 +81,9 @@ test_all_kinds_of_items_survive_a_stop_and_an_export() {
 	expect_equal "items" "$(contents)" "$before"
 	expect_equal "version" "$(ctl a exists key-1)" "$version"
 	node_stop a
-	is_refused 'saved with storage.partitions=1024' --set storage.partitions=64
+	start --set storage.partitions=64
+	expect_equal "items in other partitions" "$(contents)" "$before"
+	node_stop a
 	start --set storage.snapshot=none
 	"$GODWITCTL" snapshot export "$WORK/snapshot" 2>/dev/null | ctl a import 2>/dev/null
 	expect_equal "imported items" "$(contents)" "$before"
@@ -235,6 +237,23 @@ fill_disk() {
 	! head -c 256k /dev/zero >"$DISK/filler" 2>/dev/null || fail "the disk has room"
 }
 
+test_a_file_stays_if_it_cannot_be_rewritten_for_other_partitions() {
+	net_create a
+	start
+	store 100 old
+	node_stop a
+	create_disk
+	cp "$WORK/snapshot" "$DISK/snapshot"
+	fill_disk
+	node_launch a "${ALONE[@]}" --set storage.snapshot="$DISK/snapshot" --set storage.partitions=16
+	node_end a
+	expect_equal "exit code" "$NODE_CODE" 1
+	logged a 'cannot rewrite .* make room on the disk' || fail "the log does not say what to do"
+	cmp "$WORK/snapshot" "$DISK/snapshot" || fail "the file has changed"
+	printf damage | dd of="$WORK/snapshot" bs=1 seek=200 conv=notrunc status=none
+	is_refused 'damaged.* items can still be read' --set storage.partitions=16
+}
+
 test_a_full_disk_loses_nothing() {
 	net_create a
 	create_disk
@@ -368,6 +387,7 @@ test_an_old_file_does_not_bring_back_what_others_own() {
 	wait_until 10 logged a/2 'saved items=[1-9]'
 	cp "$WORK/backup" "$WORK/snapshot"
 	expect_match "its check" "$(ctl a snapshot check --wide - <"$WORK/snapshot")" 'saved under node.name n2'
+	is_refused 'saved with storage.partitions=16' --set storage.partitions=32
 	is_refused 'another node.name.*set node.name to n2' --set storage.partitions=16 --set cluster.listen=127.0.0.3:7800 --set cluster.insecure_bus=on
 }
 
