@@ -165,6 +165,73 @@ def outage(browser: Browser, godwitctl: str) -> None:
     wait_for_text(browser, "#short-of-copies dd", "^64 of 64")
 
 
+WATCH_FOR_TROUBLE = ("window.seen = new Set(), "
+                     "setInterval(() => document.querySelectorAll('.warn, .bad').forEach((one) => seen.add(one.innerText)), 20)")
+# The first partition is fenced in the next 'window.fenced' lists of partitions. That number falls with each list.
+FENCE = """window.realFetch = fetch, fetch = async (path, how) => {
+    if (path !== 'v1/partitions')
+        return realFetch(path, how);
+    const answer = await (await realFetch(path, how)).json();
+    if (window.fenced-- > 0)
+        answer.partitions[0].state = 'fenced';
+    return Response.json(answer);
+}, 0"""
+
+
+def hand_over(browser: Browser) -> None:
+    """A partition that one answer shows as fenced is being handed over. One that stays so is an outage."""
+    browser.open(PLAYED)
+    wait_for_text(browser, "#ownerless dd", "^0 of 64 partitions$")
+    browser.run(f"{WATCH_FOR_TROUBLE}, window.fenced = 1, {FENCE}")
+    browser.wait("window.fenced < -1")
+    expect("trouble that was shown", browser.run("[...seen].filter((text) => text.includes('serve'))"), [])
+    browser.run("window.fenced = 1000")
+    wait_for_text(browser, "#verdict.bad", "^✕ 1 of 64 partitions is not served$")
+
+
+def work(browser: Browser, godwitctl: str) -> None:
+    """A node joins and leaves. The page shows work, and at no moment trouble."""
+    browser.open(REAL)
+    wait_for_text(browser, "#verdict.good", "all is well", 60)
+    browser.run(WATCH_FOR_TROUBLE)
+    subprocess.run([godwitctl, "playground", "add"], check=True)
+    wait_for_text(browser, "#verdict.work", "^↻ rebalancing, all partitions are served$")
+    wait_for_text(browser, "#problems", "^Work in progress [0-9]+ partitions are on their way")
+    take_pictures(browser, "join")
+    subprocess.run([godwitctl, "migrations", "total-rate", "none", "--admin", "127.0.0.4"], check=True)
+    wait_for_text(browser, "#verdict.good", "all is well", 90)
+    with subprocess.Popen([godwitctl, "--admin", "127.0.0.4", "cluster", "leave"]):
+        wait_for_text(browser, "#verdict.work", "^↻ a node is leaving, all partitions are served$")
+    wait_for_text(browser, "#verdict.good", "all is well", 60)
+    expect("trouble that was shown", browser.run("[...seen]"), [])
+    wait_for_text(browser, "#failures dd", "^0 so far$")
+
+
+def stalled_work(browser: Browser) -> None:
+    """Partitions wait for their turn, and none moves. After a minute that is a problem."""
+    browser.open(PLAYED)
+    wait_for_text(browser, "#verdict.work", "rebalancing")
+    browser.run("window.realNow = Date.now, Date.now = () => realNow() + 61000, 0")
+    wait_for_text(browser, "#verdict.warn", "^! 1 problem")
+    wait_for_text(browser, "#problems-title", "What needs attention")
+
+
+def full_store(browser: Browser, bench: str) -> None:
+    """A store refuses writes. The tile is red while that goes on, and keeps its count afterwards."""
+    browser.open(REAL)
+    wait_for_text(browser, "#failures:not(.bad) dd", "^0 so far$")
+    options = "--keys 900k --value-size 4000 --workload a --rate 4000 --duration 120 --follow-map --quiet"
+    with subprocess.Popen([bench, *options.split()]) as writer:
+        try:
+            wait_for_text(browser, "#failures.bad dd", "^[1-9][0-9.]*K? so far, now [0-9.K]+ a second$", 60)
+            wait_for_text(browser, "#verdict.bad", "^✕ writes are refused, because memory is full$")
+            wait_for_text(browser, "#problem-list > .bad:first-child", "is full")
+            take_pictures(browser, "full")
+        finally:
+            writer.terminate()
+    wait_for_text(browser, "#failures:not(.bad) dd", "^[1-9][0-9.]*K? so far$")
+
+
 def flapping(browser: Browser, godwitctl: str) -> None:
     """A node is killed until it flaps. The check still passes, but the page and the metric for alerts show it."""
     browser.open(REAL)

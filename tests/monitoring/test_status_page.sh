@@ -69,6 +69,28 @@ test_an_outage_is_red_and_has_one_notice() {
 	look outage "$GODWITCTL"
 }
 
+test_a_join_and_a_leave_are_work_and_no_trouble() {
+	playground --set storage.partitions=256 --set migration.total_rate=1M
+	look work "$GODWITCTL"
+}
+
+test_a_hand_over_is_no_outage() {
+	net_create a
+	played
+	look hand_over
+}
+
+test_work_that_stands_still_becomes_a_problem() {
+	net_create a
+	played --moves 0 --problem '3 partitions wait for their turn' --problem-kind rebalancing
+	look stalled_work
+}
+
+test_a_tile_counts_the_writes_that_a_full_store_refuses() {
+	playground --set storage.partitions=256 --set storage.memory=32M
+	look full_store "$BUILD/godwit-bench"
+}
+
 test_a_flapping_node_is_on_the_page_and_in_the_metrics() {
 	playground
 	look flapping "$GODWITCTL"

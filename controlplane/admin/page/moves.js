@@ -22,7 +22,7 @@ function createMove() {
 
 function drawMove(item, job) {
 	const progress = item.querySelector("progress");
-	const facts = [job.phase, `${bytes(job.bytes)} of ${bytes(job.bytes_expected)}`, `${bytes(job.bytes_per_s)}/s`];
+	const facts = [job.phase, `${bytes(job.bytes)} of ${bytes(Math.max(job.bytes, job.bytes_expected))}`, `${bytes(job.bytes_per_s)}/s`];
 	if (!isMove(job))
 		facts.unshift("new replica");
 	if (job.eta_ms !== null)

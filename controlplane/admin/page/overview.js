@@ -3,20 +3,21 @@
 const AGE_MAX_MS = 8000;
 const FAILOVERS_MAX = 6;
 
-const overview = { answer: null, at: 0, evictedPerS: null };
+const overview = { answer: null, at: 0, evictedPerS: null, failedPerS: null };
 
-/** The evictions a second between two answers. A node counts if it is in both, and has not started again between them. */
-function evictionRate(before, now) {
+/** How fast the counter 'field' has grown between two answers, per second. A node counts if it is in both, and has not started again between them. */
+function rateOf(field, before, now) {
 	const earlier = new Map(before.map((one) => [one.name, one]));
 	return now.reduce((sum, one) => {
-		const evicted = one.evicted - earlier.get(one.name)?.evicted;
+		const growth = one[field] - earlier.get(one.name)?.[field];
 		const ms = one.uptime_ms - earlier.get(one.name)?.uptime_ms;
-		return evicted > 0 && ms > 0 ? sum + 1000 * evicted / ms : sum;
+		return growth > 0 && ms > 0 ? sum + 1000 * growth / ms : sum;
 	}, 0);
 }
 
 function takeOverview(answer) {
-	overview.evictedPerS = overview.answer && evictionRate(overview.answer.nodes, answer.nodes);
+	overview.evictedPerS = overview.answer && rateOf("evicted", overview.answer.nodes, answer.nodes);
+	overview.failedPerS = overview.answer && rateOf("failed", overview.answer.nodes, answer.nodes);
 	overview.answer = answer;
 	overview.at = Date.now();
 }

@@ -2,9 +2,35 @@
 
 /** With these findings requests may fail although every partition has an owner that serves it. */
 const HINDRANCES = [
-	"full", "sessions_full", "data_unreachable", "data_address_taken", "awaited",
-	"move_in_doubt"
+	"sessions_full", "data_unreachable", "data_address_taken", "awaited", "move_in_doubt"
 ];
+
+/** A healthy cluster has these findings for a while. The verdict names the first one that it has. */
+const WORK = new Map([
+	[ "leaving", "a node is leaving" ],
+	[ "rebalancing", "rebalancing" ],
+	[ "no_share", "a node is joining" ],
+	[ "voters_changing", "members are changing" ],
+	[ "member_fenced", "a node is starting" ],
+	[ "unsaved", "saving a snapshot" ],
+]);
+/** Such work counts as a problem once the page has seen it stand still for so long. */
+const STALL_MS = 60000;
+
+const progress = { state : "", at : 0 };
+
+/** Notes when the kinds of work, or the bytes that migrations have copied, last changed. */
+function followProgress(notices)
+{
+	const { jobs, past } = shown.migrations;
+	const kinds = notices.map(({ kind }) => kind).filter((kind) => WORK.has(kind));
+	const state = JSON.stringify([ kinds, jobs.map((job) => job.bytes), past.find((job) => job.ok)?.job ]);
+	if (state !== progress.state)
+		Object.assign(progress, { state, at : Date.now() });
+}
+
+/** A notice is grave, and so no work, if unserved partitions or failing requests are its effects. */
+const isWork = (notice) => WORK.has(notice.kind) && !isGrave(notice) && Date.now() - progress.at < STALL_MS;
 
 /** Returns the findings that no other one explains, each with its 'effects'. Every finding appears once. */
 function groupByCause(problems)
@@ -18,7 +44,7 @@ function groupByCause(problems)
 
 const isLoss = (problem) => problem.kind === "items_lost";
 const isGrave = (notice) => [notice, ...notice.effects].some(
-	(problem) => ["unserved", "requests_failing"].includes(problem.kind) || isLoss(problem));
+	(problem) => ["unserved", "full", "requests_failing"].includes(problem.kind) || isLoss(problem));
 
 /** Says in a few words what clients suffer; null if nothing is known to fail. */
 function findOutage()
@@ -38,6 +64,8 @@ function findOutage()
 					     out === 1 ? "is" : "are"} not served`;
 	if (readOnly > 0)
 		return `writes are refused in ${readOnly} of ${plural(all, "partition")}`;
+	if (problems.some(({ kind }) => kind === "full"))
+		return "writes are refused, because memory is full";
 	if (problems.some(({ kind }) => kind === "requests_failing"))
 		return "many requests fail or wait";
 	return problems.some(isLoss) ? "items may be lost" : null;
@@ -49,14 +77,14 @@ function findVerdict(notices)
 	const outage = findOutage();
 	const isServed = shown.cluster.survives.limit !== "service" &&
 			 !notices.some(({ kind }) => HINDRANCES.includes(kind));
+	const served = isServed ? ", all partitions are served" : "";
+	const problems = notices.filter((notice) => !isWork(notice));
+	const work = [...WORK.keys() ].find((kind) => notices.some((notice) => notice.kind === kind));
 	if (outage)
 		return [ "bad", `✕ ${outage}` ];
-	if (notices.length === 0)
-		return [ "good", "✓ all is well" ];
-	return [
-		"warn", `! ${plural(notices.length, "problem")}${
-				isServed ? ", all partitions are served" : ""}`
-	];
+	if (problems.length > 0)
+		return [ "warn", `! ${plural(problems.length, "problem")}${served}` ];
+	return work ? [ "work", `↻ ${WORK.get(work)}${served}` ] : [ "good", "✓ all is well" ];
 }
 
 const createNotice = () =>
@@ -65,7 +93,7 @@ const createNotice = () =>
 function drawNotice(item, notice)
 {
 	const { text, effects } = notice;
-	mark(item, { class : isGrave(notice) ? "bad" : null });
+	mark(item, { class : isGrave(notice) ? "bad" : isWork(notice) ? "work" : null });
 	write(item.firstChild, text);
 	item.lastChild.hidden = effects.length === 0;
 	write(item.querySelector("summary"),
@@ -74,17 +102,22 @@ function drawNotice(item, notice)
 	     (line, effect) => write(line, effect.text));
 }
 
+/** The check may catch a partition in its hand-over. See takePartitions(). */
+const isHandOver = ({ kind, cause }) => kind === "unserved" && !cause && grid.partitions.length > 0 && !grid.partitions.some(isOut);
+
 function drawProblems(isSilent)
 {
 	const { problems, advice } = shown.cluster;
 	const flapping = (advice ?? []).filter(({ kind }) => kind === "flapping");
-	const notices =
-		groupByCause([...problems, ...flapping ]).sort((a, b) => isGrave(b) - isGrave(a));
+	const notices = groupByCause([...problems.filter((one) => !isHandOver(one)), ...flapping ]);
+	followProgress(notices);
+	notices.sort((a, b) => isGrave(b) - isGrave(a) || isWork(a) - isWork(b));
 	const [tone, text] = isSilent ? [ "bad", "no answer" ] : findVerdict(notices);
 	mark(at("verdict"), { class : `verdict ${tone}` });
 	write(at("verdict"), text);
 	document.title = `${text} · ${shown.cluster.cluster.name} · Godwit`;
 	at("problems").hidden = notices.length === 0;
+	write(at("problems-title"), notices.every(isWork) ? "Work in progress" : "What needs attention");
 	list(at("problem-list"), notices, (notice, place) => `${place} ${notice.kind}`,
 	     createNotice, drawNotice);
 }

@@ -1,4 +1,4 @@
-// Four figures that are always shown, so that a zero can be seen to be one.
+// Five figures that are always shown, so that a zero can be seen to be one.
 
 const snapshots = { answer: null, at: 0 };
 
@@ -21,12 +21,17 @@ function shortOfCopies() {
 	return grid.partitions.length === 0 ? UNKNOWN : { value: String(short), note: `of ${plural(grid.partitions.length, "partition")}`, tone: short > 0 ? "warn" : null };
 }
 
-function evictions() {
-	const missing = freshOverview()?.nodes.filter((one) => one.evicted === undefined);
-	const rate = overview.evictedPerS > 0 ? `, now ${count(Math.ceil(overview.evictedPerS))} a second` : "";
+/** Sums a counter of the overview. A node is left out if it is silent, or its release lacks the counter. */
+function counted(field, perS) {
+	const missing = freshOverview()?.nodes.filter((one) => one[field] === undefined);
+	const rate = perS > 0 ? `, now ${count(Math.ceil(perS))} a second` : "";
 	const note = `so far${rate}${missing?.length > 0 ? `; without ${namesOf(missing)}` : ""}`;
-	return missing ? { value: count(sumOf("evicted")), note } : UNKNOWN;
+	return missing ? { value: count(sumOf(field)), note } : UNKNOWN;
 }
+
+const areRequestsFailing = () => freshOverview() !== null && overview.failedPerS > 0;
+const failures = () => ({ ...counted("failed", overview.failedPerS), tone: areRequestsFailing() ? "bad" : null });
+const evictions = () => counted("evicted", overview.evictedPerS);
 
 /** The oldest snapshot says how much a crash of all nodes could lose. Nodes that keep no items need none. */
 function oldestSnapshot() {
@@ -49,14 +54,14 @@ function oldestSnapshot() {
 	};
 }
 
-const STANDING = { ownerless, "short-of-copies": shortOfCopies, evictions, "oldest-snapshot": oldestSnapshot };
+const STANDING = { ownerless, "short-of-copies": shortOfCopies, failures, evictions, "oldest-snapshot": oldestSnapshot };
 
 /** Says why the figures of the whole cluster leave nodes out. */
 function drawUnmeasured() {
 	const answer = freshOverview();
 	const missing = answer?.nodes.filter((one) => answer.cluster.nodes_unmeasured.includes(one.name)) ?? [];
 	at("unmeasured").hidden = missing.length === 0;
-	write(at("unmeasured"), `Latency, reads and evictions leave out ${namesOf(missing)} (no answer).`);
+	write(at("unmeasured"), `Latency, reads, failed requests and evictions leave out ${namesOf(missing)} (no answer).`);
 }
 
 function drawStanding() {
