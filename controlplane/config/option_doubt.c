@@ -97,15 +97,23 @@ static const char *doubt_size(const char *text)
 
 /* ---- networks ---- */
 
-static const char *doubt_networks(const char *text, const struct option_networks *list)
+static const char *doubt_networks(const struct option *option, const char *text,
+				  const struct option_networks *list)
 {
-	if (list->count == 0 && strcmp(text, "none") != 0)
+	/* An empty list of guests admits nobody, unlike an empty data.allow or tcp.allow. */
+	const bool is_of_guests = strcmp(option->key, "users.guest_networks") == 0;
+
+	if (!is_of_guests && list->count == 0 && strcmp(text, "none") != 0)
 		return "without any network, every host is allowed: write 127.0.0.1 to allow no "
 		       "other host, or none to allow all";
 	for (uint32_t i = 0; i < list->count; i++) {
 		const struct network *network = &list->items[i];
 		const struct node_address start = network_start(network);
 
+		if (is_of_guests && network->prefix == 0)
+			return "with a prefix of 0, every host may write without a login: name "
+			       "only the "
+			       "networks of your clients";
 		if (network->prefix == network_host_prefix(&start) &&
 		    node_address_is_wildcard(&start))
 			return node_address_is_ipv4(&start)
@@ -138,7 +146,7 @@ const char *option_doubt(const struct option *option, const char *text, enum opt
 	case OPTION_SIZE:
 		return doubt_size(trimmed);
 	case OPTION_NETWORKS:
-		return doubt_networks(form == OPTION_FORM_LIST ? "" : trimmed, value);
+		return doubt_networks(option, form == OPTION_FORM_LIST ? "" : trimmed, value);
 	default:
 		return NULL;
 	}

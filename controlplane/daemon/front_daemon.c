@@ -356,6 +356,7 @@ static void log_refusals(struct front_daemon *daemon, uint32_t dialect)
 		[FRONT_REFUSAL_NO_MEMORY] = "refused values for lack of memory: godwitctl cluster check names the full node and the option to raise",
 		[FRONT_REFUSAL_CLUSTER] = "commands have failed in the cluster: see godwitctl cluster check",
 		[FRONT_REFUSAL_STRANGER] = "refused connections from outside tcp.allow",
+		[FRONT_REFUSAL_CLEAR] = "refused connections without TLS from outside users.guest_networks",
 		[FRONT_REFUSAL_TOO_MANY] = "refused connections: raise tcp.connections, or the limit of open files",
 		[FRONT_REFUSAL_SLOW] = "closed connections of slow clients that held up others: see godwitctl clients",
 		[FRONT_REFUSAL_FENCED] = "sent clients away, because this node has no lease or no data network: see godwitctl cluster check",

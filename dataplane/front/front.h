@@ -35,7 +35,7 @@ struct memory_gauge;
 	X(TOTAL_CONNECTIONS, total_connections, "connections of clients")                          \
 	X(CLOSED_CONNECTIONS, closed_connections, "of those, closed")                              \
 	X(REJECTED_CONNECTIONS, rejected_connections,                                              \
-	  "connections refused: too many, not in memcached.allow, or no lease")                    \
+	  "connections refused: too many, from a network that may not connect, or no lease")       \
 	X(CONNECTIONS_FULL, connections_full,                                                      \
 	  "connections of any protocol refused because there were too many")                       \
 	X(IDLE_KICKS, idle_kicks, "connections closed because they were idle for too long")        \
@@ -105,6 +105,8 @@ enum front_refusal_kind {
 	FRONT_REFUSAL_CLUSTER,
 	/* The client comes from a network that is not allowed. */
 	FRONT_REFUSAL_STRANGER,
+	/* The client has connected without TLS from outside the guests' networks. */
+	FRONT_REFUSAL_CLEAR,
 	FRONT_REFUSAL_TOO_MANY,
 	FRONT_REFUSAL_SLOW,
 	FRONT_REFUSAL_HANDSHAKE,

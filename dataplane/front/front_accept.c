@@ -23,6 +23,14 @@ static bool is_allowed(const struct network_list *networks, const struct sockadd
 	       node_address_is_loopback(&client) || network_list_has(networks, client);
 }
 
+/* Returns whether a client may use a port without TLS. On a node with guests, those ports are open
+ * for their sake, and no password is accepted there from another network.
+ */
+static bool may_send_in_clear(const struct front *front, const struct sockaddr_storage *name)
+{
+	return is_allowed(&front->core->shared->guest_networks, name);
+}
+
 static void refuse(struct front *front, const struct front_dialect *dialect, int fd,
 		   enum front_refusal_kind kind, const char *text)
 {
@@ -199,6 +207,8 @@ void front_accept_some(struct front *front, const struct front_dialect *dialect,
 		front->pressure.allowance -= INPUT_SIZE;
 		if (!is_allowed(&front->node->networks, &address))
 			refuse(front, dialect, fd, FRONT_REFUSAL_STRANGER, NULL);
+		else if (!is_tls && !may_send_in_clear(front, &address))
+			refuse(front, dialect, fd, FRONT_REFUSAL_CLEAR, dialect->needs_tls);
 		else if (front->core->route->is_long_fenced)
 			refuse(front, dialect, fd, FRONT_REFUSAL_FENCED,
 			       is_tls ? NULL : dialect->fenced);

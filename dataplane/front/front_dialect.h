@@ -138,6 +138,8 @@ struct front_slot {
 };
 
 #define FRONT_FENCED_TEXT "this node is cut off from its cluster: connect to another node"
+#define FRONT_NEEDS_TLS_TEXT                                                                       \
+	"this port is only for hosts in users.guest_networks: log in at a port with TLS"
 
 /* A dialect returns what it waits for, and the front decides when to run it again. */
 enum front_awaits {
@@ -175,6 +177,8 @@ struct front_dialect {
 	const char *too_many;
 	/* This error is sent to a new connection while the node is cut off from its cluster. */
 	const char *fenced;
+	/* This error is sent to a connection without TLS from outside the guests' networks. */
+	const char *needs_tls;
 	/* The dialect's clients may send a whole pipeline before they read any reply. */
 	bool reads_ahead;
 	/* The dialect's session has so many bytes, and begins with a struct front_session. */

@@ -220,17 +220,35 @@ static const struct user *find_by_proof(const struct users *users, const struct 
 	return proof->kind == USER_BY_NOTHING ? NULL : users_find(users, proof);
 }
 
+/* Returns the user whose rights a client has before it logs in, or NULL. If the node has networks
+ * of guests, only their clients get one, even if users.file has a user with the proof none.
+ */
+static const struct user *find_guest(const struct front_session *session, const struct users *users)
+{
+	static const struct user_proof nothing = { USER_BY_NOTHING, { 0 } };
+	static const struct user guest = { .right = USER_WRITE,
+					   .has_all_keys = true,
+					   .name = "(guest)" };
+	const struct network_list *networks = &session->host->core->shared->guest_networks;
+	const struct user *listed = users_find(users, &nothing);
+
+	if (networks->count == 0)
+		return listed;
+	if (!network_list_has(networks, session->client))
+		return NULL;
+	return listed ? listed : &guest;
+}
+
 /* Looks the session's user up in 'users'. A client whose secret was removed is disconnected,
  * because clients log in again only on a new connection.
  */
 void front_session_find_user(struct front_session *session, const struct users *users)
 {
-	static const struct user_proof nothing = { USER_BY_NOTHING, { 0 } };
 	const struct user *user = find_by_proof(users, &session->proof);
 
 	session->is_over |= session->is_known && !user;
 	session->is_known = user != NULL;
-	session->user = user || session->is_over ? user : users_find(users, &nothing);
+	session->user = user || session->is_over ? user : find_guest(session, users);
 	session->users_serial = users->serial;
 }
 

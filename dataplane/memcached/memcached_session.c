@@ -748,6 +748,7 @@ const struct front_dialect memcached_dialect = {
 	.variant = DIALECT_MEMCACHED,
 	.too_many = "ERROR Too many open connections\r\n",
 	.fenced = "SERVER_ERROR " FRONT_FENCED_TEXT "\r\n",
+	.needs_tls = "SERVER_ERROR " FRONT_NEEDS_TLS_TEXT "\r\n",
 	.session_size = sizeof(struct memcached_session),
 	.state_size = sizeof(struct memcached_host),
 	.open = open_session,

@@ -77,25 +77,39 @@ static void judge_port(json_t *findings, struct open_port port)
 /* A list with the network 0.0.0.0/0 keeps nobody out. */
 static const char *key_if_limited(const struct option_networks *networks, const char *key)
 {
-	for (uint32_t i = 0; i < networks->count; i++) {
-		if (networks->items[i].prefix == 0)
-			return NULL;
-	}
-	return networks->count > 0 ? key : NULL;
+	return option_networks_are_limited(networks) ? key : NULL;
+}
+
+/* Returns a port that needs a login as the guests find it, if they can reach it. */
+static struct open_port open_to_guests(const struct option_networks *networks,
+				       struct open_port port)
+{
+	bool is_reached = networks->count > 0 && !node_address_is_loopback(&port.address);
+
+	for (uint32_t i = 0; i < networks->count; i++)
+		is_reached |= network_has(&networks->items[i], &port.address);
+	if (!is_reached)
+		return port;
+	port.needs_login = false;
+	port.remedy = "let those clients log in, and remove users.guest_networks";
+	if (option_networks_are_limited(networks))
+		port.allow_key = "users.guest_networks";
+	return port;
 }
 
 static void judge_front(json_t *findings, const struct security_facts *facts,
 			struct option_door door)
 {
 	const struct options *options = facts->options;
+	const struct option_networks *guests = &options->users_guest_networks;
+	const bool needs_certificate = door.is_tls && options_demand_certificates(options);
 	const bool has_anonymous =
-		facts->users &&
+		facts->users && guests->count == 0 &&
 		users_find(facts->users, &(struct user_proof){ .kind = USER_BY_NOTHING });
 	struct open_port port = {
 		.name = door.key,
 		.allow_key = key_if_limited(&options->memcached_allow, "tcp.allow"),
-		.needs_login = (facts->users && !has_anonymous) ||
-			       (door.is_tls && options_demand_certificates(options)),
+		.needs_login = (facts->users && !has_anonymous) || needs_certificate,
 		.is_encrypted = door.is_tls,
 		.remedy = has_anonymous ? "remove the line with the proof none from users.file"
 					: "set users.file",
@@ -105,8 +119,25 @@ static void judge_front(json_t *findings, const struct security_facts *facts,
 		port.remedy = "set users.guests to off, and give no user the proof none";
 	for (uint32_t i = 0; i < door.listeners->count; i++) {
 		port.address = door.listeners->items[i].endpoint;
-		judge_port(findings, port);
+		judge_port(findings, needs_certificate ? port : open_to_guests(guests, port));
 	}
+}
+
+static void judge_data_port(json_t *findings, const struct options *options)
+{
+	struct open_port port = {
+		.name = "the UDP data port",
+		.address = node_address_of_ip(options->data_address.host.ip,
+					      (uint16_t)options->data_udp_port),
+		.allow_key = key_if_limited(&options->data_allow, "data.allow"),
+		.needs_login = options->data_refuses_clear,
+		.remedy = "let its clients log in, and set data.clear to refuse",
+	};
+
+	port = open_to_guests(&options->users_guest_networks, port);
+	/* A client that logs in at this port always encrypts, and any other never does. */
+	port.is_encrypted = port.needs_login;
+	judge_port(findings, port);
 }
 
 static void judge_ports(json_t *findings, const struct security_facts *facts)
@@ -114,13 +145,7 @@ static void judge_ports(json_t *findings, const struct security_facts *facts)
 	const struct options *options = facts->options;
 	const bool has_login = options->admin_token_file[0] || options->users_file[0];
 
-	judge_port(findings,
-		   (struct open_port){ "the UDP data port",
-				       node_address_of_ip(options->data_address.host.ip,
-							  (uint16_t)options->data_udp_port),
-				       key_if_limited(&options->data_allow, "data.allow"),
-				       options->data_refuses_clear, options->data_refuses_clear,
-				       "let its clients log in, and set data.clear to refuse" });
+	judge_data_port(findings, options);
 	for (uint32_t i = 0; i < OPTION_FRONT_DOORS; i++)
 		judge_front(findings, facts, options_front_door(options, i));
 	judge_port(findings, (struct open_port){ "admin.listen", options->admin_listen, NULL,

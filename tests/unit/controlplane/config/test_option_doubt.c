@@ -36,6 +36,8 @@ static void a_doubtful_value_keeps_its_meaning_and_gets_a_warning(void)
 		{ "memcached.allow: no", "every host is allowed", "value=\"none\"" },
 		{ "data.allow: [10.0.0.1, 10.1.2.3/8]", "its whole network", "10.1.2.3/8" },
 		{ "data.allow: 0.0.0.0", "no host", "0.0.0.0/32" },
+		{ "users.guest_networks: '::/0'", "every host may write",
+		  "key=users.guest_networks" },
 		{ "storage.snapshot: on", "no switch", "value=\"on\"" },
 		{ "storage.snapshot: 'True'", "no switch", "value=\"True\"" },
 		{ "storage.snapshot: 300", "no switch", "value=\"300\"" },
@@ -77,7 +79,8 @@ static void clear_values_get_none_and_neither_does_what_is_printed_of_them(void)
 {
 	struct options options;
 	char *said =
-		load("data.allow: none\nmemcached.allow: [10.0.0.0/8, 10.1.2.3, 0.0.0.0/0]\n"
+		load("users.guest_networks: []\n"
+		     "data.allow: none\nmemcached.allow: [10.0.0.0/8, 10.1.2.3, 0.0.0.0/0]\n"
 		     "storage.snapshot: ./on\nadmin.token_file: null\ncluster.zone: 'none'\n"
 		     "cluster.join: []\ncluster.name: !!str 7\nstorage.memory: 1.5gb\n"
 		     "data.sessions: 1.000e+03\ncluster.weight: 007\ncluster.probe_ms: 0.500s\n",

@@ -611,6 +611,27 @@ static void memcached_listens_where_it_is_safe(void)
 		"tcp.password_file\n");
 }
 
+static void guests_need_all_other_clients_to_log_in(void)
+{
+	struct fixture f;
+
+	fixture_load(&f, "users.guest_networks: [10.1.0.0/16, 'fd00::/64']\nusers.file: /u\n"
+			 "data.clear: refuse\n");
+	CU_ASSERT_STRING_EQUAL(f.errors, "");
+	CU_ASSERT_EQUAL(f.options.users_guest_networks.count, 2);
+	fixture_fini(&f);
+	refused("users.guest_networks: 10.1.0.0/16\ndata.clear: refuse\n",
+		"f:1: users.guest_networks: expected users.file as well, or the clients of all "
+		"other networks would need no login either\n");
+	refused("users.guest_networks: 10.1.0.0/16\nusers.file: /u\n",
+		"f:1: users.guest_networks: expected data.clear: refuse as well, or the data port "
+		"would serve all other networks without a login too\n");
+	refused("users.guest_networks: 10.1.0.0/16\nusers.file: /u\ndata.clear: refuse\n"
+		"users.guests: on\n",
+		"f:1: users.guest_networks: expected either this or users.guests, which is for "
+		"guests from every network: set that to off\n");
+}
+
 static void a_shared_option_has_two_names(void)
 {
 	struct fixture f;
@@ -651,6 +672,7 @@ int main(void)
 		UNIT_TEST(a_missing_file_is_named),
 		UNIT_TEST(the_command_line_sets_pairs),
 		UNIT_TEST(what_is_printed_reads_back_the_same),
+		UNIT_TEST(guests_need_all_other_clients_to_log_in),
 		UNIT_TEST(a_shared_option_has_two_names),
 		UNIT_TEST(memcached_listens_where_it_is_safe),
 		{ NULL, NULL },

@@ -192,6 +192,24 @@ static void a_connection_follows_the_file(void)
 	end(story);
 }
 
+static void only_the_guests_networks_need_no_login(void)
+{
+	struct story *story = begin(1, 1);
+
+	network_list_add(&story->host.core->shared->guest_networks,
+			 node_address_ipv4(0x0a000100, 0), 24);
+	story->front.client = node_address_ipv4(0x0a000109, 40000);
+	use_users_file(story, "ann write" SECRET "a");
+	check(story, "SET k 1\nAUTH ann wrong\nGET k\n", "+OK -WRONGPASS ~$1 1 ");
+	use_users_file(story, "all read none *");
+	check(story, "GET k\nSET k 2\n", "$1 1 -NOPERM ~");
+
+	story->front.client = node_address_ipv4(0x0a000209, 40000);
+	use_users_file(story, "all write none *\nann write" SECRET "a");
+	check(story, "GET k\nAUTH ann secret\nSET a 1\nGET k\n", "-NOAUTH ~+OK +OK -NOPERM ~");
+	end(story);
+}
+
 static void several_keys_need_the_option(void)
 {
 	struct story *story = begin(3, 1);
@@ -761,6 +779,7 @@ int main(void)
 		UNIT_TEST(only_users_get_in),
 		UNIT_TEST(a_user_has_only_its_keys),
 		UNIT_TEST(a_connection_follows_the_file),
+		UNIT_TEST(only_the_guests_networks_need_no_login),
 		UNIT_TEST(several_keys_need_the_option),
 		UNIT_TEST(a_transaction_has_limits),
 		UNIT_TEST(a_cache_misses_but_no_write_pretends),

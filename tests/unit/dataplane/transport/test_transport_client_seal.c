@@ -423,6 +423,24 @@ static void clear_clients_can_be_refused(void)
 	finish();
 }
 
+static void only_guests_get_a_session_in_clear(void)
+{
+	struct unit_client inside = { .ipv4 = 0x0a010165, .port = 40000 };
+	struct unit_client outside = { .ipv4 = 0x0a010166, .port = 40000 };
+	struct core_shared *shared;
+
+	begin(B, "root");
+	shared = cluster.nodes[A].shared;
+	shared->refuses_clear = true;
+	network_list_add(&shared->guest_networks, node_address_ipv4(0x0b000000, 0), 8);
+	network_list_add(&shared->guest_networks, node_address_ipv4(0x0a010164, 0), 31);
+	CU_ASSERT_FALSE(unit_client_hello(&cluster.nodes[A], &outside, 0));
+	CU_ASSERT_EQUAL(session_count(cluster.nodes[A].cores[0]->sessions), 0);
+	CU_ASSERT_TRUE(unit_client_hello(&cluster.nodes[A], &inside, 0));
+	CU_ASSERT_EQUAL(ask(WIRE_SET, "key", "sealed"), WIRE_OK);
+	finish();
+}
+
 /* ---- rights ---- */
 
 static void each_operation_needs_its_right_and_its_key(void)
@@ -495,6 +513,7 @@ int main(void)
 		UNIT_TEST(a_session_ends_with_its_ticket),
 		UNIT_TEST(handshakes_are_limited),
 		UNIT_TEST(clear_clients_can_be_refused),
+		UNIT_TEST(only_guests_get_a_session_in_clear),
 		UNIT_TEST(each_operation_needs_its_right_and_its_key),
 		UNIT_TEST(a_change_of_rights_changes_no_outcome),
 		UNIT_TEST(the_largest_datagrams_of_clear_sessions_fit),

@@ -54,6 +54,35 @@ static void open_ports_are_named(void)
 	users_destroy(users);
 }
 
+static void ports_of_guests_are_named_with_their_option(void)
+{
+	struct options options = {
+		.data_address = { .host = node_address_ipv4(HOST, 0), .prefix = 24 },
+		.data_udp_port = 7700,
+		.data_refuses_clear = true,
+		.users_file = "users",
+		.users_guest_networks = { 1, { { node_address_ipv4(0x0a000100, 0), 24 } } },
+		.admin_tls_listen = node_address_ipv4(HOST, 7781),
+		.resp_listen = { .count = 2,
+				 .items = { { .endpoint = node_address_ipv4(HOST, 6379) },
+					    { .endpoint = node_address_ipv4(0x7f000001, 6378) } } },
+		.resp_tls_listen = { .count = 1,
+				     .items = { { .endpoint = node_address_ipv4(HOST, 6380) } } },
+	};
+	struct users *users = users_create();
+	const struct security_facts facts = { .options = &options, .users = users };
+
+	users_add(users, &(struct user){ .proof.kind = USER_BY_NOTHING });
+	CU_ASSERT(says(&facts, "7700 is open, in clear, to every host in users.guest_networks"));
+	CU_ASSERT(says(&facts, "6379 is open, in clear, to every host in users.guest_networks"));
+	CU_ASSERT(says(&facts, "6380 is open to every host in users.guest_networks: let those"));
+	CU_ASSERT_FALSE(says(&facts, "6378") || says(&facts, "7781"));
+	options.users_guest_networks.items[0].prefix = 0;
+	CU_ASSERT(says(&facts, "6380 is open to every host that reaches it"));
+	CU_ASSERT(says(&facts, "6378 is open, in clear, to every program of its host"));
+	users_destroy(users);
+}
+
 static void secrets_that_need_the_operator_are_named(void)
 {
 	static const struct options options;
@@ -93,6 +122,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(open_ports_are_named),
+		UNIT_TEST(ports_of_guests_are_named_with_their_option),
 		UNIT_TEST(secrets_that_need_the_operator_are_named),
 		UNIT_TEST(the_node_with_other_users_is_named),
 		{ NULL, NULL },
