@@ -46,6 +46,11 @@ bool users_add(struct users *users, const struct user *user)
 {
 	if (users->count == users->capacity)
 		return false;
+	for (struct user *former = users->items; former < users->items + users->count; former++) {
+		if (user->proof.kind == USER_BY_SECRET && former->proof.kind == USER_BY_SECRET &&
+		    strcmp(former->name, user->name) == 0)
+			former->has_old_secret = true;
+	}
 	users->items[users->count++] = *user;
 	return true;
 }

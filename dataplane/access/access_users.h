@@ -55,6 +55,8 @@ struct user {
 	/* This says what the user may do, as an enum user_right. */
 	uint8_t right;
 	bool has_all_keys;
+	/* The proof is a secret, and a later user of the set has the same name and another secret. */
+	bool has_old_secret;
 	uint8_t prefix_count;
 	/* This is the user's name. It is empty for a user from memcached.password_file. */
 	char name[USER_NAME_SIZE_MAX + 1];
@@ -84,7 +86,9 @@ struct users *users_copy(const struct users *users);
 /* Wipes and frees the set of users. Accepts NULL. */
 void users_destroy(struct users *users);
 
-/* Adds a copy of 'user' to the set. Returns false if the set is full. */
+/* Adds a copy of 'user' to the set. If it has a secret, the earlier secrets of its name become old.
+ * Returns false if the set is full.
+ */
 bool users_add(struct users *users, const struct user *user);
 
 /* Hashes a secret, a certificate's common name or a "name password" into a proof for users_find().

@@ -386,17 +386,30 @@ struct core;
 #define FRONT_CENSUS_MS 1000u
 
 /* The census, which lists the busiest clients, has this many rows. When it is full, busier clients
- * displace the others.
+ * displace the others. A client with an old secret displaces every client without one, so that an
+ * operator finds it even while it is idle.
  */
 #define FRONT_CENSUS_CLIENTS 256u
 
-/* This sums up all connections that one machine has to one protocol as one user. */
+/* Says with which of its user's secrets a client has logged in. */
+enum front_secret {
+	/* The client has not logged in with a secret of users.file. */
+	FRONT_SECRET_NONE,
+	FRONT_SECRET_NEWEST,
+	FRONT_SECRET_OLD,
+};
+
+/* This sums up all connections that one machine has to one protocol as one user. Those with an old
+ * secret of that user are summed up apart.
+ */
 struct front_client {
 	/* This is the client's IP address, with the port of its busiest connection. */
 	struct node_address address;
 	/* This constant string names the client's protocol. It is NULL in an unused row. */
 	const char *protocol;
 	char user[USER_NAME_SIZE_MAX + 1];
+	/* This is an enum front_secret. */
+	uint8_t secret;
 	uint32_t connection_count;
 	/* This counts the client's requests. front_census_publish() turns it into requests per
 	 * second.

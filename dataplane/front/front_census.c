@@ -43,10 +43,18 @@ static uint64_t weight_of(const struct front_client *client)
 	return client->requests * REQUEST_WEIGHT + client->held_size;
 }
 
+/* Returns whether 'a' has to make way for 'b' in a full table. */
+static bool is_lighter(const struct front_client *a, const struct front_client *b)
+{
+	if ((a->secret == FRONT_SECRET_OLD) != (b->secret == FRONT_SECRET_OLD))
+		return b->secret == FRONT_SECRET_OLD;
+	return weight_of(a) < weight_of(b);
+}
+
 static bool is_same(const struct front_client *a, const struct front_client *b)
 {
 	return a->protocol == b->protocol && node_address_same_host(&a->address, &b->address) &&
-	       strcmp(a->user, b->user) == 0;
+	       a->secret == b->secret && strcmp(a->user, b->user) == 0;
 }
 
 static void add_up(struct front_client *row, const struct front_client *client)
@@ -77,10 +85,10 @@ static void merge(struct front_client *table, const struct front_client *client)
 			add_up(row, client);
 			return;
 		}
-		if (weight_of(row) < weight_of(lightest))
+		if (is_lighter(row, lightest))
 			lightest = row;
 	}
-	if (weight_of(lightest) < weight_of(client))
+	if (is_lighter(lightest, client))
 		*lightest = *client;
 }
 

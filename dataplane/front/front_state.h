@@ -173,6 +173,8 @@ struct front {
 	uint64_t turned_away_ms;
 	struct front_census *census;
 	uint64_t counted_ms;
+	/* The clients were last counted with the set of users that has this serial number. */
+	uint64_t counted_users_serial;
 	/* A client was last seen to be active or to leave at this time. It tells whether the list
 	 * of the busiest clients needs an update.
 	 */

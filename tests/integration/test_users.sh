@@ -109,6 +109,44 @@ test_godwitctl_makes_the_files_and_checks_them() {
 	node_stop a/1
 }
 
+# shows_secrets "SECRET..." [OPTION]: compares the column SECRET of `clients`.
+shows_secrets() {
+	[ "$(ctl a clients "${2:---wide}" | awk '$7 == "app" { print $8 }' | sort | xargs)" = "$1" ]
+}
+
+# connect_idly NAME SECRET: logs in as the user app, and sends nothing more.
+connect_idly() {
+	start_server "$1" 11211 bash -c "exec 3<>/dev/tcp/127.0.0.1/11211 && printf 'set x 0 0 68\r\napp $2\r\n' >&3 && exec sleep 100"
+}
+
+test_a_password_changes_while_clients_shows_who_has_the_old_one() {
+	local old new others
+	net_create a
+	ctl a secure init "$WORK" 127.0.0.1 >"$WORK/output"
+	old=$(ctl a user add "$WORK/users" app write app:)
+	ctl a user add "$WORK/users" app write app: --certificate 2>"$WORK/output"
+	ctl a user add "$WORK/users" admin admin >"$WORK/output" 2>&1
+	others=$(grep -v '^app write sha256' "$WORK/users")
+	expect_equal "exit code without an old secret" "$(code_of ctl a user remove "$WORK/users" app --old-secrets)" 1
+	tls_node --set users.file="$WORK/users" --set memcached.listen=11211 --set admin.listen=off
+	export GODWIT_CA_FILE=$WORK/ca.pem GODWIT_ADMIN=127.0.0.1:7781 GODWIT_TOKEN_FILE=$WORK/admin.secret
+	connect_idly first "$old"
+	wait_until 10 shows_secrets newest
+	sleep 3 # The node stops counting its clients when they have been idle for two seconds.
+
+	new=$(ctl a user add "$WORK/users" app write app: 2>"$WORK/output")
+	wait_until 10 shows_secrets old
+	connect_idly second "$new"
+	wait_until 10 shows_secrets "newest old"
+	shows_secrets old --old-secrets || fail "the list of old secrets: $(ctl a clients --old-secrets)"
+
+	ctl a user remove "$WORK/users" app --old-secrets
+	wait_until 10 shows_secrets newest
+	expect_match "the empty list" "$(ctl a clients --old-secrets)" '^no connection'
+	expect_match "both secrets" "$(REDISCLI_AUTH=$old tls_cli set app:1 x 2>&1) $(REDISCLI_AUTH=$new tls_cli set app:1 x)" 'WRONGPASS.* OK$'
+	expect_equal "the other lines" "$(grep -v '^app write sha256' "$WORK/users")" "$others"
+}
+
 test_every_route_keeps_to_the_table_of_rights() {
 	net_create a
 	printf '%s\n' "metrics read $(proof metrics)" "some-read read $(proof some-read) a" "some-write write $(proof some-write) a" \

@@ -92,6 +92,9 @@ json_t *hot_keys_json(const struct request_log *log, const struct cluster_table 
 
 static json_t *tcp_client_json(const struct front_client *client)
 {
+	static const char *const secrets[] = {
+		[FRONT_SECRET_NEWEST] = "newest", [FRONT_SECRET_OLD] = "old"
+	};
 	char text[FRONT_CLIENT_TEXT_SIZE];
 	json_t *object = json_pack(
 		"{ss ss si sI sI}", "address", front_client_text(client->address, text), "protocol",
@@ -99,6 +102,7 @@ static json_t *tcp_client_json(const struct front_client *client)
 		(json_int_t)client->requests, "held_bytes", (json_int_t)client->held_size);
 
 	json_bytes_set(object, "user", client->user, strlen(client->user));
+	json_object_set_new(object, "secret", json_pack("s?", secrets[client->secret]));
 	return object;
 }
 
@@ -120,15 +124,17 @@ static bool stands_out(const struct front_client *client, const struct front_cli
 json_t *tcp_clients_json(const struct front_node *front)
 {
 	struct front_client clients[FRONT_CENSUS_CLIENTS];
-	json_t *array = json_array();
+	json_t *array = json_array(), *old = json_array();
 
 	if (front)
 		dataplane_front_clients(front, clients);
 	for (uint32_t i = 0; front && i < FRONT_CENSUS_CLIENTS; i++) {
 		if (clients[i].protocol && stands_out(&clients[i], clients))
 			json_array_append_new(array, tcp_client_json(&clients[i]));
+		if (clients[i].secret == FRONT_SECRET_OLD && json_array_size(old) < TCP_CLIENTS_MAX)
+			json_array_append_new(old, tcp_client_json(&clients[i]));
 	}
-	return json_pack("{so}", "clients", array);
+	return json_pack("{so so}", "clients", array, "with_old_secret", old);
 }
 
 /* ---- slow requests ---- */
@@ -248,10 +254,12 @@ json_t *hot_keys_merge_json(const json_t *answers)
 
 json_t *tcp_clients_merge_json(const json_t *answers)
 {
-	return json_pack("{so so so}", "by_requests",
+	return json_pack("{so so so so}", "by_requests",
 			 merge(answers, "clients", "requests_per_s", TCP_CLIENTS_MAX), "by_memory",
-			 merge(answers, "clients", "held_bytes", TCP_CLIENTS_MAX), "nodes",
-			 inspection_nodes_json(answers));
+			 merge(answers, "clients", "held_bytes", TCP_CLIENTS_MAX),
+			 "with_old_secret",
+			 merge(answers, "with_old_secret", "requests_per_s", TCP_CLIENTS_MAX),
+			 "nodes", inspection_nodes_json(answers));
 }
 
 json_t *slow_requests_merge_json(const json_t *answers)

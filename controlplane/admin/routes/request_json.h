@@ -55,9 +55,9 @@ json_t *request_rates_merge_json(const json_t *nodes);
 
 struct front_node;
 
-/* {"clients"}: those of this node's TCP ports. 'front' may be NULL. */
+/* {"clients", "with_old_secret"}: those of this node's TCP ports. 'front' may be NULL. */
 json_t *tcp_clients_json(const struct front_node *front);
-/* {"by_requests", "by_memory", "nodes"}: the first TCP_CLIENTS_MAX of all nodes in each order. */
+/* {"by_requests", "by_memory", "with_old_secret", "nodes"}: each list of clients has TCP_CLIENTS_MAX at most. */
 json_t *tcp_clients_merge_json(const json_t *answers);
 
 #endif

@@ -120,23 +120,27 @@ static enum ctl_exit run_hot(struct ctl *ctl, int argc, char **argv)
 
 /* ---- clients ---- */
 
-static int view_busiest(const json_t *clients, FILE *out)
-{
-	return request_view_clients(clients, "by_requests", out);
-}
-
-static int view_largest(const json_t *clients, FILE *out)
-{
-	return request_view_clients(clients, "by_memory", out);
-}
-
 static enum ctl_exit run_clients(struct ctl *ctl, int argc, char **argv)
 {
 	bool by_memory = command_take_word(&argc, argv, "--memory");
+	bool by_secret = command_take_word(&argc, argv, "--old-secrets");
+	const char *list = by_secret ? "with_old_secret" : by_memory ? "by_memory" : "by_requests";
+	json_t *reply = NULL;
+	enum ctl_exit code;
 
 	if (argc > 1)
 		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
-	return show(ctl, "/v1/clients", by_memory ? view_largest : view_busiest);
+	if (by_memory && by_secret)
+		return command_usage(ctl, "choose either --memory or --old-secrets");
+	code = admin_get(ctl, "/v1/clients", &reply);
+	if (code != CTL_OK)
+		return code;
+	if (ctl->output == CTL_OUTPUT_JSON)
+		code = command_print_json(ctl, reply);
+	else if (request_view_clients(reply, list, ctl->is_wide || by_secret, ctl->out) != 0)
+		code = command_fail(ctl, CTL_ERROR, "out of memory");
+	json_decref(reply);
+	return code;
 }
 
 const struct command commands_requests[] = {
@@ -164,11 +168,16 @@ const struct command commands_requests[] = {
 	  "The first 20 keys, or with --all up to 100 that have at least 0.2 % of their node's "
 	  "requests.\n",
 	  run_hot, COMMAND_LOOKS },
-	{ "clients", "[--memory]", "show the TCP clients with the most requests or memory",
+	{ "clients", "[--memory | --old-secrets]",
+	  "show the TCP clients with the most requests or memory",
 	  "The 20 memcached and Redis clients that sent most in the last second;\n"
 	  "--memory: those for which a node holds the most commands, replies and values.\n"
 	  "A row adds up the connections of one host and user to one node and protocol.\n"
-	  "ADDRESS has the port of the connection that weighs most.\n",
+	  "ADDRESS has the port of the connection that weighs most.\n"
+	  "--wide adds SECRET, which is old if users.file has a later secret for that user, and "
+	  "otherwise newest. "
+	  "--old-secrets lists up to 20 clients with an old one, also idle ones. Clients of HTTP "
+	  "and of the data port are never listed.\n",
 	  run_clients, COMMAND_LOOKS },
 	{ 0 },
 };

@@ -294,9 +294,12 @@ static enum ctl_exit run_add(struct ctl *ctl, int argc, char **argv)
 
 static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 {
+	const bool keeps_newest = command_take_word(&argc, argv, "--old-secrets");
+
 	if (argc != 3)
 		return command_usage(ctl, "expected a file and a name");
-	return secure_files_remove_user(ctl, argv[1], argv[2]);
+	return keeps_newest ? secure_files_remove_old_secrets(ctl, argv[1], argv[2])
+			    : secure_files_remove_user(ctl, argv[1], argv[2]);
 }
 
 const struct command commands_secure[] = {
@@ -341,7 +344,11 @@ const struct command commands_secure[] = {
 	  "If the certificate has no common name, give its URI or DNS name by --alternative-name.\n"
 	  "Copy the file to every node, which reads it again by itself.\n",
 	  run_add, COMMAND_CHANGES },
-	{ "user remove", "FILE NAME", "remove a user from a users.file",
-	  "Its connections end with their next command.\n", run_remove, COMMAND_CHANGES },
+	{ "user remove", "FILE NAME [--old-secrets]", "remove a user from a users.file",
+	  "--old-secrets keeps the user, and removes all its secrets but the one that was added "
+	  "last. godwitctl clients --old-secrets shows who still uses them.\n"
+	  "Copy the file to every node. Connections with a removed secret then end with their next "
+	  "command.\n",
+	  run_remove, COMMAND_CHANGES },
 	{ 0 },
 };

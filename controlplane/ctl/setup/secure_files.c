@@ -145,8 +145,8 @@ static enum ctl_exit append_line(struct ctl *ctl, struct secret_file *file, cons
 	if (has_user(file, line, (size_t)name_size))
 		command_fail(
 			ctl, CTL_OK,
-			"%.*s exists, and its earlier secrets keep their rights; to end those, "
-			"run user remove before user add",
+			"%.*s exists, and its earlier secrets keep their rights; when its clients "
+			"have the new one, end those by user remove --old-secrets",
 			name_size, line);
 	file->size += size;
 	return CTL_OK;
@@ -158,24 +158,55 @@ static enum ctl_exit allow_guests(struct ctl *ctl, struct secret_file *file, con
 								: append_line(ctl, file, comment);
 }
 
+/* Cuts the line out of the text, so that secret_line_next() goes on with the line after it. */
+static void drop_line(struct secret_file *file, struct secret_line *line)
+{
+	char *begin = file->text + (line->text - file->text);
+
+	while (begin > file->text && begin[-1] != '\n')
+		begin--;
+	memmove(begin, line->next, (size_t)(file->text + file->size - line->next));
+	file->size -= (size_t)(line->next - begin);
+	line->next = begin;
+}
+
 static enum ctl_exit drop_lines(struct ctl *ctl, struct secret_file *file, const char *name)
 {
 	const size_t size_before = file->size, name_size = strlen(name);
 	struct secret_line line = { 0 };
 
 	while (secret_line_next(&line, file->text, file->size)) {
-		char *begin = file->text + (line.text - file->text);
-
-		if (!is_line_of(&line, name, name_size))
-			continue;
-		while (begin > file->text && begin[-1] != '\n')
-			begin--;
-		memmove(begin, line.next, (size_t)(file->text + file->size - line.next));
-		file->size -= (size_t)(line.next - begin);
-		line.next = begin;
+		if (is_line_of(&line, name, name_size))
+			drop_line(file, &line);
 	}
 	return file->size < size_before ? CTL_OK
 					: command_fail(ctl, CTL_NO, "there is no user %s", name);
+}
+
+/* The node's parser says which secrets are old. It makes one user of each line, in their order. */
+static enum ctl_exit drop_old_secrets(struct ctl *ctl, struct secret_file *file, const char *name)
+{
+	const size_t size_before = file->size;
+	struct users *users = users_create();
+	struct secret_line line = { 0 };
+	const char *problem;
+	uint32_t number;
+
+	if (!users)
+		return command_fail(ctl, CTL_ERROR, "out of memory");
+	problem = users_file_parse(users, file->text, file->size, &number);
+	for (uint32_t i = 0; !problem && secret_line_next(&line, file->text, file->size); i++) {
+		if (users->items[i].has_old_secret && strcmp(users->items[i].name, name) == 0)
+			drop_line(file, &line);
+	}
+	users_destroy(users);
+	/* The caller judges the text again, and reports the mistake with its line. */
+	if (problem || file->size < size_before)
+		return CTL_OK;
+	if (!has_user(file, name, strlen(name)))
+		return command_fail(ctl, CTL_NO, "there is no user %s", name);
+	return command_fail(ctl, CTL_NO, "%s has no old secret: user add gives it a new one first",
+			    name);
 }
 
 static enum ctl_exit rewrite_users(struct ctl *ctl, const char *path, change_fn *change,
@@ -231,6 +262,11 @@ enum ctl_exit secure_files_add_user(struct ctl *ctl, const char *path, const cha
 enum ctl_exit secure_files_remove_user(struct ctl *ctl, const char *path, const char *name)
 {
 	return change_users(ctl, path, drop_lines, name);
+}
+
+enum ctl_exit secure_files_remove_old_secrets(struct ctl *ctl, const char *path, const char *name)
+{
+	return change_users(ctl, path, drop_old_secrets, name);
 }
 
 /* ---- certificates ---- */

@@ -40,6 +40,9 @@ enum ctl_exit secure_files_add_user(struct ctl *ctl, const char *path, const cha
 /* Removes all lines of that name. CTL_NO: there is none. */
 enum ctl_exit secure_files_remove_user(struct ctl *ctl, const char *path, const char *name);
 
+/* Removes the lines with a secret of that name, except the last one. CTL_NO: there is none. */
+enum ctl_exit secure_files_remove_old_secrets(struct ctl *ctl, const char *path, const char *name);
+
 struct secure_secret {
 	char text[2 * 32 + 1];
 	char proof[sizeof("sha256:") + 2 * 32]; /* as the file of users has it */

@@ -170,18 +170,23 @@ static const struct json_column client_columns[] = {
 	{ "PROTOCOL", "protocol", .format = json_cell_text },
 	{ "ADDRESS", "address", .format = json_cell_text },
 	{ "USER", "", .format = format_user },
+	{ "SECRET", "secret", .format = json_cell_text, .is_optional = true },
 	{ 0 },
 };
 
-int request_view_clients(const json_t *clients, const char *order, FILE *out)
+int request_view_clients(const json_t *clients, const char *order, bool is_wide, FILE *out)
 {
 	const struct json_table table = { .columns = client_columns,
+					  .has_optional_columns = is_wide,
 					  .rows = json_value_at(clients, order) };
 
 	request_view_silent(clients, out);
 	if (json_array_size(table.rows) > 0)
 		return json_table_print(&table, out);
-	fputs("no client has used the memcached or Redis port in the last second\n", out);
+	fputs(strcmp(order, "with_old_secret") == 0
+		      ? "no connection to the memcached or Redis port has an old secret\n"
+		      : "no client has used the memcached or Redis port in the last second\n",
+	      out);
 	return 0;
 }
 

@@ -16,8 +16,10 @@ int request_view_hot(const json_t *hot, size_t count_max, FILE *out);
 /* A line for each of "nodes" that did not answer. */
 void request_view_silent(const json_t *reply, FILE *out);
 
-/* Prints the list 'order' of a reply of GET /v1/clients. 0, or -ENOMEM. */
-int request_view_clients(const json_t *clients, const char *order, FILE *out);
+/* Prints the list 'order' of a reply of GET /v1/clients. 'is_wide' adds the column SECRET.
+ * Returns 0, or -ENOMEM.
+ */
+int request_view_clients(const json_t *clients, const char *order, bool is_wide, FILE *out);
 
 /* Returns the advice for one of the tags of /v1/tags, or NULL without memory. The caller frees it. */
 char *request_view_tag_advice(const json_t *tag);

@@ -182,6 +182,21 @@ static void none_is_refused_beside_passwords(void)
 	CU_ASSERT_EQUAL(users->count, 1);
 }
 
+static void a_secret_is_old_if_its_name_has_a_later_one(void)
+{
+	struct users *own = users_create();
+	char text[512];
+
+	snprintf(text, sizeof(text),
+		 "ann read sha256:%064d\nbob read sha256:%064d\nann read sha256:%064d\nann read "
+		 "certificate",
+		 1, 2, 3);
+	CU_ASSERT_PTR_NULL_FATAL(users_file_parse(own, text, strlen(text), &line));
+	for (uint32_t i = 0; i < own->count; i++)
+		CU_ASSERT_EQUAL(own->items[i].has_old_secret, i == 0);
+	users_destroy(own);
+}
+
 /* Returns the right of clients without a login; -1: they have none. */
 static int right_of_guests(const char *text)
 {
@@ -215,6 +230,7 @@ int main(void)
 		UNIT_TEST(mistakes_are_named),
 		UNIT_TEST(http_needs_a_secret),
 		UNIT_TEST(http_keeps_to_the_rights),
+		UNIT_TEST(a_secret_is_old_if_its_name_has_a_later_one),
 		UNIT_TEST(guests_need_the_whole_line),
 		{ NULL, NULL },
 	};
