@@ -189,18 +189,20 @@ const char *users_file_parse(struct users *users, const char *text, size_t size,
 	return NULL;
 }
 
-bool users_file_allows_guests(const char *text, size_t size)
+static bool has_guests_comment(const char *text, size_t size)
 {
 	const char *found = memmem(text, size, USERS_FILE_GUESTS, strlen(USERS_FILE_GUESTS));
 
 	return found && (found == text || found[-1] == '\n');
 }
 
-void users_file_add_guests(struct users *users, const char *text, size_t size)
+void users_file_add_guests(struct users *users, enum option_guests guests, const char *text,
+			   size_t size)
 {
 	static const char line[] = "all write none *";
 
-	if (users_file_allows_guests(text, size))
+	if (guests == OPTION_GUESTS_ALWAYS ||
+	    (guests == OPTION_GUESTS_BY_COMMENT && has_guests_comment(text, size)))
 		(void)add_line(users, (struct word){ line, sizeof(line) - 1 });
 }
 
@@ -214,8 +216,8 @@ static void warn_of_pasted(const struct secret_file *file, const char *path, con
 	}
 }
 
-int users_file_read(struct users *users, const char *path, bool admits_guests, uint32_t ms_max,
-		    const struct log *log, char *error, size_t error_size)
+int users_file_read(struct users *users, const char *path, enum option_guests guests,
+		    uint32_t ms_max, const struct log *log, char *error, size_t error_size)
 {
 	struct secret_file file;
 	int result = secret_file_read(&file, path, ms_max);
@@ -230,8 +232,8 @@ int users_file_read(struct users *users, const char *path, bool admits_guests, u
 		snprintf(error, error_size, "users.file: %.200s:%u: %s", path, line, problem);
 	else if (problem)
 		snprintf(error, error_size, "users.file: %.200s: %s", path, problem);
-	else if (admits_guests)
-		users_file_add_guests(users, file.text, file.size);
+	else
+		users_file_add_guests(users, guests, file.text, file.size);
 	if (result == 0 && !problem)
 		warn_of_pasted(&file, path, log);
 	secret_file_forget(&file);

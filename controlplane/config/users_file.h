@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_CONFIG_USERS_FILE_H
 #define CONTROLPLANE_CONFIG_USERS_FILE_H
 
+#include "controlplane/config/options.h"
 #include "controlplane/util/log.h"
 #include "controlplane/util/secret_file.h"
 #include "dataplane/access/access_users.h"
@@ -25,14 +26,14 @@
 const char *users_file_parse(struct users *users, const char *text, size_t size,
 			     uint32_t *line_number);
 
-/* Whether a line begins with USERS_FILE_GUESTS. */
-bool users_file_allows_guests(const char *text, size_t size);
-
-/* Adds the user "all write none *" if that is so, and the text could have that user as well. */
-void users_file_add_guests(struct users *users, const char *text, size_t size);
+/* Adds the user "all write none *" if the option 'guests' asks for it with this text, and the text
+ * could have that user as well.
+ */
+void users_file_add_guests(struct users *users, enum option_guests guests, const char *text,
+			   size_t size);
 
 /* Does the same for the file at 'path', which may take 'ms_max'. 0, or -errno after writing what is wrong into 'error'. */
-int users_file_read(struct users *users, const char *path, bool admits_guests, uint32_t ms_max,
-		    const struct log *log, char *error, size_t error_size);
+int users_file_read(struct users *users, const char *path, enum option_guests guests,
+		    uint32_t ms_max, const struct log *log, char *error, size_t error_size);
 
 #endif

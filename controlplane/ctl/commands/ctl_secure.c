@@ -314,9 +314,9 @@ const struct command commands_secure[] = {
 	  "--copies N keeps each item on 1, 2 or 3 nodes (2). A cache with one copy holds twice as "
 	  "much, and loses a dead node's items.\n"
 	  "The cluster gets at least 256 partitions, or exactly N with --partitions N.\n"
-	  "--trust NETWORK lets clients in a network such as 10.0.0.0/24 read and write all keys "
-	  "without "
-	  "TLS or a login. Other networks can then use only HTTPS. It may be repeated.\n"
+	  "--guests NETWORK lets clients in a network such as 10.0.0.0/24 read and write all keys "
+	  "without TLS or a login. Clients elsewhere log in as usual. It may be repeated.\n"
+	  "--trust NETWORK does the same, but other networks can then use only HTTPS.\n"
 	  "Secrets that the directory has are kept, and a godwitd.yaml is never replaced.\n",
 	  run_init_cluster, COMMAND_CHANGES },
 	{ "host add", "DIR HOST [--replace OLD]", "add a host to the files of init",

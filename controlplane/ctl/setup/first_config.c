@@ -37,6 +37,16 @@ static bool has_trust(const struct first_config *config)
 	return config->options.memcached_allow.count > 0;
 }
 
+static bool has_guest_networks(const struct first_config *config)
+{
+	return config->options.users_guest_networks.count > 0;
+}
+
+static bool has_guests(const struct first_config *config)
+{
+	return has_trust(config) || has_guest_networks(config);
+}
+
 static uint32_t handover_ms(const struct options *options)
 {
 	const uint64_t ms = (options->storage_memory * HANDOVER_MS_PER_GIB) >> 30;
@@ -176,11 +186,18 @@ static void write_access(const struct first_config *config, FILE *out)
 	      "  # Clients log in as these users. See godwitctl user add.\n"
 	      "  file: /etc/godwit/users\n",
 	      out);
+	if (has_guest_networks(config))
+		fprintf(out,
+			"  # Clients in these networks are exempt from logins and encryption, and "
+			"from\n"
+			"  # data.clear. They may read and write all keys.\n"
+			"  guest_networks: \"%s\"\n",
+			options_value_text(&config->options, "users.guest_networks", text));
 	if (has_trust(config))
 		fprintf(out,
 			"  # Without a login, Redis and memcached clients may read and write all "
 			"keys.\n"
-			"  guests: on\n"
+			"  guests: always\n"
 			"tcp:\n"
 			"  # Only these networks may connect. Without this line, everybody could "
 			"write.\n"
@@ -212,8 +229,8 @@ static void write_ports(const struct first_config *config, FILE *out)
 	      "  # php-redis throws at a write to an unsupported type, such as a set.\n"
 	      "  mark_missing_types: on\n",
 	      out);
-	if (has_trust(config))
-		fputs("  # The same clients connect here without TLS.\n"
+	if (has_guests(config))
+		fputs("  # Guests, who need no login, connect here without TLS.\n"
 		      "  listen: \"*:6379\"\n"
 		      "  cluster_listen: \"*:7379\"\n"
 		      "  # Lua scripts need no login, because the locks of most libraries use "
@@ -225,7 +242,7 @@ static void write_ports(const struct first_config *config, FILE *out)
 		"  # memcached clients connect here, usually at \"*:11212\".\n"
 		"  tls_listen: %s\n",
 		config->is_cache ? "\"*:11212\"" : "off");
-	if (has_trust(config) && config->is_cache)
+	if (has_guests(config) && config->is_cache)
 		fputs("  listen: \"*:11211\"\n", out);
 }
 
@@ -322,21 +339,28 @@ static void print_installation(const char *place, FILE *out)
 		place);
 }
 
-static void print_trust(const struct first_config *config, FILE *out)
+static void print_guests(const struct first_config *config, FILE *out)
 {
+	const char *key = has_trust(config) ? "tcp.allow" : "users.guest_networks";
 	char text[OPTION_VALUE_SIZE];
 
 	fprintf(out,
 		"\nClients in %s need no TLS and no login:\n"
 		"Redis clients use port 6379, or 7379 in cluster mode.%s\n"
-		"THE RISK: every program there or on a node can read, change and delete all "
-		"items,\n"
+		"THE RISK: every program there%s can read, change and delete all items,\n"
 		"and run Lua scripts. Whoever can read that traffic sees the items. A proxy or\n"
-		"a NAT gateway in that network lets all of its own clients in.\n"
-		"Clients elsewhere are refused, even with a login. Only HTTPS at port 7781\n"
-		"serves any network, and it always needs a login.\n",
-		options_value_text(&config->options, "tcp.allow", text),
-		config->is_cache ? " memcached clients use 11211." : "");
+		"a NAT gateway in that network lets all of its own clients in.\n",
+		options_value_text(&config->options, key, text),
+		config->is_cache ? " memcached clients use 11211." : "",
+		has_trust(config) ? " or on a node" : "");
+	if (has_trust(config))
+		fputs("Clients elsewhere are refused, even with a login. Only HTTPS at port 7781\n"
+		      "serves any network, and it always needs a login.\n",
+		      out);
+	else
+		fputs("Clients elsewhere log in and encrypt as usual. HTTPS at port 7781 always\n"
+		      "needs a login.\n",
+		      out);
 }
 
 /* Returns the bytes of the items whose copies fit into so many nodes, beside the reserve of 'use'. */
@@ -395,11 +419,11 @@ void first_config_print_steps(const struct first_config *config, FILE *out)
 	      "keys. Redis clients use TLS at port 6380, or at 7380 in cluster mode.\n"
 	      "Keep ca.key and admin.secret away from the nodes and the application.\n",
 	      out);
-	if (has_trust(config))
-		print_trust(config, out);
+	if (has_guests(config))
+		print_guests(config, out);
 	else if (config->is_cache)
 		fputs("memcached clients use port 11212. Those without TLS or a login need "
-		      "--trust.\n",
+		      "--guests.\n",
 		      out);
 }
 

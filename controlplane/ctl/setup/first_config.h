@@ -21,7 +21,9 @@ struct first_config {
 	/* These are names or addresses, without a port. */
 	char hosts[OPTION_ENDPOINT_COUNT_MAX][OPTION_HOST_SIZE];
 	uint32_t host_count;
-	/* It has the memory, the workers, the copies, the ports, the hosts as cluster.join, and the trusted networks as tcp.allow. */
+	/* It has the memory, the workers, the copies, the ports, and the hosts as cluster.join. The
+	 * networks of --guests are its users.guest_networks, and those of --trust its tcp.allow.
+	 */
 	struct options options;
 };
 

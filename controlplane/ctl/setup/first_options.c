@@ -23,19 +23,23 @@ static bool append(struct ctl *ctl, struct options *options, const char *key, co
 	return options_set(options, key, is_empty ? text : all, origin, ctl->err) == 0;
 }
 
-/* An empty tcp.allow admits everybody, so an unset variable of a script must not lead to one. */
-static enum ctl_exit trust(struct ctl *ctl, struct options *options, const char *text)
+/* Appends the value of each 'flag' to the option 'key', whose value is 'networks'. An empty tcp.allow
+ * admits everybody, so an unset variable of a script must not lead to an empty list.
+ */
+static enum ctl_exit take_networks(struct ctl *ctl, struct options *options, int *argc, char **argv,
+				   const char *flag, const char *key,
+				   const struct option_networks *networks)
 {
-	const struct option_networks *networks = &options->memcached_allow;
-	bool is_limited = append(ctl, options, "tcp.allow", text) && networks->count > 0;
+	const char *text;
 
-	for (uint32_t i = 0; i < networks->count; i++)
-		is_limited &= networks->items[i].prefix > 0;
-	return is_limited ? CTL_OK
-			  : command_usage(ctl,
-					  "--trust '%s': name only the network of your clients, "
-					  "such as 10.0.0.0/24",
-					  text);
+	while ((text = command_take_option(argc, argv, flag))) {
+		if (!append(ctl, options, key, text) || !option_networks_are_limited(networks))
+			return command_usage(ctl,
+					     "%s '%s': name only the network of your clients, "
+					     "such as 10.0.0.0/24",
+					     flag, text);
+	}
+	return CTL_OK;
 }
 
 enum ctl_exit first_options_take(struct ctl *ctl, struct first_config *config, int *argc,
@@ -46,8 +50,7 @@ enum ctl_exit first_options_take(struct ctl *ctl, struct first_config *config, i
 	const char *partitions = command_take_option(argc, argv, "--partitions");
 	const char *copies = command_take_option(argc, argv, "--copies");
 	struct options *options = &config->options;
-	enum ctl_exit code = CTL_OK;
-	const char *network;
+	enum ctl_exit code;
 
 	options_init(options);
 	options->cluster_listen.port = FIRST_CONFIG_BUS_PORT;
@@ -60,8 +63,15 @@ enum ctl_exit first_options_take(struct ctl *ctl, struct first_config *config, i
 	/* An empty text would give the option's default, which is not that of init. */
 	if (copies && (!copies[0] || !set(ctl, options, "cluster.copies", copies)))
 		return command_usage(ctl, "--copies '%s': expected 1, 2 or 3", copies);
-	while (code == CTL_OK && (network = command_take_option(argc, argv, "--trust")))
-		code = trust(ctl, options, network);
+	code = take_networks(ctl, options, argc, argv, "--guests", "users.guest_networks",
+			     &options->users_guest_networks);
+	if (code == CTL_OK)
+		code = take_networks(ctl, options, argc, argv, "--trust", "tcp.allow",
+				     &options->memcached_allow);
+	if (code == CTL_OK && options->users_guest_networks.count > 0 &&
+	    options->memcached_allow.count > 0)
+		return command_usage(ctl, "choose --guests, with which clients of other networks "
+					  "log in, or --trust, which refuses them");
 	return code;
 }
 

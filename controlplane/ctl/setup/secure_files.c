@@ -24,9 +24,14 @@
 #define MODE_SECRET 0600
 #define MODE_PUBLIC 0644
 #define CERTIFIED_HOSTS_MAX 1024u
+/* The Helm chart relies on this comment in the files of secure init. */
 #define GUESTS_COMMENT                                                                             \
 	"# The next comment has no effect while the option users.guests is off, its "              \
 	"default.\n" USERS_FILE_GUESTS
+#define FORMAT_COMMENT                                                                             \
+	"# Each line has a user's name, right, proof and keys. Comments have no effect.\n"         \
+	"# godwitctl user add and user remove edit this file."
+static_assert(sizeof(FORMAT_COMMENT) <= sizeof(GUESTS_COMMENT), "make_user() has room for both");
 
 /* ---- files ---- */
 
@@ -150,12 +155,6 @@ static enum ctl_exit append_line(struct ctl *ctl, struct secret_file *file, cons
 			name_size, line);
 	file->size += size;
 	return CTL_OK;
-}
-
-static enum ctl_exit allow_guests(struct ctl *ctl, struct secret_file *file, const char *comment)
-{
-	return users_file_allows_guests(file->text, file->size) ? CTL_OK
-								: append_line(ctl, file, comment);
 }
 
 /* Cuts the line out of the text, so that secret_line_next() goes on with the line after it. */
@@ -453,8 +452,9 @@ bool secure_files_need_authority(const char *folder)
 	       !has_file(folder, "node.pem");
 }
 
-enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char *const *hosts,
-				uint32_t host_count)
+/* Does the work of secure_files_init(). 'comment' follows the admin's line in a new file of users. */
+static enum ctl_exit fill_folder(struct ctl *ctl, const char *folder, const char *const *hosts,
+				 uint32_t host_count, const char *comment)
 {
 	const struct certificate_request authority = { .use = CERTIFICATE_AUTHORITY,
 						       .name = "Godwit cluster authority",
@@ -471,8 +471,14 @@ enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char 
 	if (code == CTL_OK && !has_file(folder, "cluster.key"))
 		code = make_cluster_key(ctl, folder);
 	if (code == CTL_OK && !has_file(folder, "users"))
-		code = make_user(ctl, folder, "admin", "admin", "\n" GUESTS_COMMENT);
+		code = make_user(ctl, folder, "admin", "admin", comment);
 	return code;
+}
+
+enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char *const *hosts,
+				uint32_t host_count)
+{
+	return fill_folder(ctl, folder, hosts, host_count, "\n" GUESTS_COMMENT);
 }
 
 /* Returns what 'writer' writes, which the caller frees, or NULL. */
@@ -540,10 +546,7 @@ enum ctl_exit secure_files_init_cluster(struct ctl *ctl, const struct first_conf
 			path);
 	for (uint32_t i = 0; i < config->host_count; i++)
 		hosts[i] = config->hosts[i];
-	code = secure_files_init(ctl, config->folder, hosts, config->host_count);
-	if (code == CTL_OK && config->options.memcached_allow.count > 0)
-		code = change_users(ctl, join(path, config->folder, "/", "users"), allow_guests,
-				    GUESTS_COMMENT);
+	code = fill_folder(ctl, config->folder, hosts, config->host_count, "\n" FORMAT_COMMENT);
 	if (code == CTL_OK && !has_file(config->folder, "app.secret"))
 		code = make_user(ctl, config->folder, "app", "write", "");
 	if (code != CTL_OK)

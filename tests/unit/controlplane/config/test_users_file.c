@@ -198,18 +198,30 @@ static void a_secret_is_old_if_its_name_has_a_later_one(void)
 }
 
 /* Returns the right of clients without a login; -1: they have none. */
-static int right_of_guests(const char *text)
+static int right_with(enum option_guests guests, const char *text)
 {
 	struct users *own = users_create();
 	const struct user *guest;
 	int right;
 
 	CU_ASSERT_PTR_NULL(users_file_parse(own, text, strlen(text), &line));
-	users_file_add_guests(own, text, strlen(text));
+	users_file_add_guests(own, guests, text, strlen(text));
 	guest = users_find(own, &(struct user_proof){ .kind = USER_BY_NOTHING });
 	right = guest ? (int)guest->right : -1;
 	users_destroy(own);
 	return right;
+}
+
+static int right_of_guests(const char *text)
+{
+	return right_with(OPTION_GUESTS_BY_COMMENT, text);
+}
+
+static void the_comment_counts_only_where_the_option_says_so(void)
+{
+	CU_ASSERT_EQUAL(
+		right_with(OPTION_GUESTS_OFF, "ann admin certificate *\n" USERS_FILE_GUESTS), -1);
+	CU_ASSERT_EQUAL(right_with(OPTION_GUESTS_ALWAYS, "ann admin certificate *"), USER_WRITE);
 }
 
 static void guests_need_the_whole_line(void)
@@ -232,6 +244,7 @@ int main(void)
 		UNIT_TEST(http_keeps_to_the_rights),
 		UNIT_TEST(a_secret_is_old_if_its_name_has_a_later_one),
 		UNIT_TEST(guests_need_the_whole_line),
+		UNIT_TEST(the_comment_counts_only_where_the_option_says_so),
 		{ NULL, NULL },
 	};
 
