@@ -69,7 +69,7 @@ static enum ctl_exit add_members(struct ctl *ctl, struct first_config *config, c
 		return command_usage(
 			ctl, "'%s' is an address: name a directory for the files before the hosts",
 			config->folder);
-	if (count < 2 || count > FIRST_CONFIG_HOSTS_MAX)
+	if (count < FIRST_CONFIG_HOSTS_MIN || count > FIRST_CONFIG_HOSTS_MAX)
 		return command_usage(ctl,
 				     "a cluster needs 2 to %u hosts at first, and a failover needs "
 				     "3; more can join later",
@@ -81,7 +81,7 @@ static enum ctl_exit add_members(struct ctl *ctl, struct first_config *config, c
 	}
 	if (code == CTL_OK)
 		code = first_options_check_hosts(ctl, config);
-	if (code == CTL_OK && count == 2)
+	if (code == CTL_OK && count == FIRST_CONFIG_HOSTS_MIN)
 		command_fail(ctl, CTL_OK,
 			     "warning: two nodes cannot fail over, so add a third; '%s' is taken "
 			     "as the directory for the files, not as a host",
@@ -111,28 +111,38 @@ static enum ctl_exit run_init_cluster(struct ctl *ctl, int argc, char **argv)
 	return code;
 }
 
-static enum ctl_exit run_add_host(struct ctl *ctl, int argc, char **argv)
+/* Checks the arguments DIR HOST, and loads the directory's options without the host 'dropped',
+ * which may be NULL. 'path' gets the name of their file, and must outlive 'config'.
+ */
+static enum ctl_exit load_folder(struct ctl *ctl, int argc, char **argv, const char *dropped,
+				 struct first_config *config, char path[PATH_MAX])
 {
-	const char *dropped = command_take_option(&argc, argv, "--replace");
-	struct first_config config = { .folder = argv[1] };
-	enum ctl_exit code =
+	const enum ctl_exit code =
 		argc == 3 ? check_folder_and_hosts(ctl, argc, argv)
 			  : command_usage(ctl, "expected the directory of init, and one host");
-	char path[PATH_MAX];
-	uint32_t kept_count;
 
 	if (code != CTL_OK)
 		return code;
-	snprintf(path, sizeof(path), "%s/godwitd.yaml", config.folder);
-	code = first_options_load(ctl, &config, path, dropped);
-	kept_count = config.host_count;
+	config->folder = argv[1];
+	snprintf(path, PATH_MAX, "%s/godwitd.yaml", config->folder);
+	return first_options_load(ctl, config, path, dropped);
+}
+
+static enum ctl_exit run_add_host(struct ctl *ctl, int argc, char **argv)
+{
+	const char *dropped = command_take_option(&argc, argv, "--replace");
+	struct first_config config = { 0 };
+	char path[PATH_MAX];
+	enum ctl_exit code = load_folder(ctl, argc, argv, dropped, &config, path);
+	const uint32_t kept_count = config.host_count;
+
 	if (code == CTL_OK)
 		code = first_options_add_host(ctl, &config, argv[2]);
 	if (code == CTL_OK && dropped && config.host_count == kept_count)
 		code = command_usage(ctl, "'%s' is listed already, so it cannot replace a host",
 				     argv[2]);
 	if (code == CTL_OK)
-		code = secure_files_add_host(ctl, &config, argv[2], dropped);
+		code = secure_files_change_hosts(ctl, &config, argv[2], dropped);
 	if (code != CTL_OK)
 		return code;
 	first_config_print_host_steps(&config, argv[2], ctl->out);
@@ -141,6 +151,22 @@ static enum ctl_exit run_add_host(struct ctl *ctl, int argc, char **argv)
 		      "entry.\n",
 		      ctl->out);
 	return CTL_OK;
+}
+
+static enum ctl_exit run_remove_host(struct ctl *ctl, int argc, char **argv)
+{
+	const char *host = argv[argc - 1];
+	struct first_config config = { 0 };
+	char path[PATH_MAX];
+	enum ctl_exit code = load_folder(ctl, argc, argv, host, &config, path);
+
+	if (code == CTL_OK)
+		code = first_options_shrink(ctl, &config);
+	if (code == CTL_OK)
+		code = secure_files_change_hosts(ctl, &config, NULL, host);
+	if (code == CTL_OK)
+		first_config_print_removal_steps(&config, host, ctl->out);
+	return code;
 }
 
 static void print_first_steps(FILE *out)
@@ -324,6 +350,12 @@ const struct command commands_secure[] = {
 	  "says what to copy. The node joins when it starts with these files.\n"
 	  "--replace takes the host OLD out of the same files.\n",
 	  run_add_host, COMMAND_CHANGES },
+	{ "host remove", "DIR HOST", "take a retired host out of the files of init",
+	  "It renews the certificate without HOST, and removes HOST from godwitd.yaml and "
+	  "godwitctl.env. If fewer hosts remain than cluster.expect says, it lowers that.\n"
+	  "It asks no node, so first end the membership by cluster leave or cluster remove. The "
+	  "other nodes need no change.\n",
+	  run_remove_host, COMMAND_CHANGES },
 	{ "secure init", "DIR HOST...", "make certificates, a cluster key and a first user",
 	  "Each HOST is a name or an address at which clients reach a node. The command says "
 	  "which options to set.\n"

@@ -255,11 +255,24 @@ bool first_config_write(const struct first_config *config, FILE *out)
 	return true;
 }
 
+/* Writes the line of cluster.expect with the option's present value, and keeps a comment behind it. */
+static bool write_expect(const struct options *options, const char *line, FILE *out)
+{
+	int first = 0, end = 0;
+
+	sscanf(line, " expect: %n%*[^ \t\r\n]%n", &first, &end);
+	fprintf(out, "%.*s%u%s", first, line, options->cluster_expect, line + end);
+	return end > 0;
+}
+
 bool first_config_write_new_join(const struct first_config *config, FILE *out)
 {
 	const struct option_origin origin = options_origin(&config->options, "cluster.join");
+	const uint32_t expect_line =
+		config->has_new_expect ? options_origin(&config->options, "cluster.expect").line
+				       : 0;
 	FILE *in = fopen(origin.source, "re");
-	bool is_written = false;
+	bool is_written = false, has_failed = false;
 	char *line = NULL;
 	size_t size = 0;
 
@@ -275,11 +288,13 @@ bool first_config_write_new_join(const struct first_config *config, FILE *out)
 			print_join(config, out);
 			fputs(last + 1, out);
 			is_written = true;
+		} else if (number == expect_line) {
+			has_failed = !write_expect(&config->options, line, out);
 		} else {
 			fputs(line, out);
 		}
 	}
-	is_written &= !ferror(in);
+	is_written &= !has_failed && !ferror(in);
 	free(line);
 	fclose(in);
 	return is_written;
@@ -417,7 +432,9 @@ void first_config_print_steps(const struct first_config *config, FILE *out)
 	print_installation("each node", out);
 	fputs("Give your application ca.pem and app.secret. Its user app may read and write all\n"
 	      "keys. Redis clients use TLS at port 6380, or at 7380 in cluster mode.\n"
-	      "Keep ca.key and admin.secret away from the nodes and the application.\n",
+	      "Keep ca.key and admin.secret away from the nodes and the application.\n"
+	      "To add, replace or retire a host later, use godwitctl host add or host remove\n"
+	      "with this directory. The other nodes then need no change.\n",
 	      out);
 	if (has_guests(config))
 		print_guests(config, out);
@@ -425,6 +442,17 @@ void first_config_print_steps(const struct first_config *config, FILE *out)
 		fputs("memcached clients use port 11212. Those without TLS or a login need "
 		      "--guests.\n",
 		      out);
+}
+
+/* Says whether the running nodes need a change. 'steps' is the change for nodes without a file of votes. */
+static void print_other_nodes(const struct options *options, const char *steps, FILE *out)
+{
+	const bool keeps_votes = options->cluster_votes_file[0] || options->storage_snapshot[0];
+
+	fputs(keeps_votes ? "The other nodes need no change, because their files remember the "
+			    "members.\n"
+			  : steps,
+	      out);
 }
 
 void first_config_print_host_steps(const struct first_config *config, const char *host, FILE *out)
@@ -437,12 +465,29 @@ void first_config_print_host_steps(const struct first_config *config, const char
 	      out);
 	print_copy(host, out);
 	print_installation("that host", out);
-	if (config->options.cluster_votes_file[0] || config->options.storage_snapshot[0])
-		fputs("The other nodes need no change, because their files remember the members.\n",
-		      out);
-	else
-		fputs("Add the new host to cluster.join of the other nodes, so that they find it "
-		      "after a\nrestart. If it replaces a host, remove that one there. They need "
-		      "no restart now.\n",
-		      out);
+	print_other_nodes(
+		&config->options,
+		"Add the new host to cluster.join of the other nodes, so that they find it "
+		"after a\nrestart. If it replaces a host, remove that one there. They need "
+		"no restart now.\n",
+		out);
+}
+
+void first_config_print_removal_steps(const struct first_config *config, const char *host,
+				      FILE *out)
+{
+	printable_line(out, "Removed %s from godwitd.yaml, godwitctl.env and node.pem in %s.", host,
+		       config->folder);
+	if (config->has_new_expect)
+		fprintf(out, "Lowered cluster.expect to the %u hosts that remain.\n",
+			config->host_count);
+	fputs("This changes only these files. If the host is still a member, run godwitctl\n"
+	      "cluster leave at its address, or godwitctl cluster remove NAME if it is dead.\n"
+	      "Delete the keys in its /etc/godwit, and read godwitctl.env again.\n",
+	      out);
+	print_other_nodes(
+		&config->options,
+		"Remove the host from cluster.join of the other nodes, or they wait for it after\n"
+		"a restart. They need no restart now.\n",
+		out);
 }

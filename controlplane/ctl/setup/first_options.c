@@ -3,6 +3,7 @@
 #include "controlplane/ctl/setup/first_options.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "controlplane/config/option_value.h"
 
@@ -161,6 +162,25 @@ enum ctl_exit first_options_check_hosts(struct ctl *ctl, const struct first_conf
 	return CTL_OK;
 }
 
+enum ctl_exit first_options_shrink(struct ctl *ctl, struct first_config *config)
+{
+	struct options *options = &config->options;
+	const uint32_t count_min = MAX(options->cluster_copies, FIRST_CONFIG_HOSTS_MIN);
+
+	if (config->host_count < count_min)
+		return command_fail(ctl, CTL_NO,
+				    "nothing was changed, because this cluster needs %u hosts: "
+				    "add another one first, or use host add --replace",
+				    count_min);
+	if (config->host_count == FIRST_CONFIG_HOSTS_MIN)
+		command_fail(ctl, CTL_OK, "warning: two nodes cannot fail over, so add a third");
+	/* A node refuses a file that expects more nodes than its list can give. */
+	config->has_new_expect = options->cluster_expect > config->host_count;
+	if (config->has_new_expect)
+		options->cluster_expect = config->host_count;
+	return CTL_OK;
+}
+
 enum ctl_exit first_options_load(struct ctl *ctl, struct first_config *config, const char *path,
 				 const char *dropped)
 {
@@ -187,6 +207,9 @@ enum ctl_exit first_options_load(struct ctl *ctl, struct first_config *config, c
 		else if (!list_host(ctl, config, entry.name, entry.port))
 			return CTL_ERROR;
 	}
-	return dropped ? command_fail(ctl, CTL_NO, "%s is not in cluster.join of %s", dropped, path)
+	return dropped ? command_fail(
+				 ctl, CTL_NO,
+				 "%s is not in cluster.join of %s: name the host as that list does",
+				 dropped, path)
 		       : CTL_OK;
 }

@@ -25,6 +25,9 @@ enum ctl_exit first_options_add_host(struct ctl *ctl, struct first_config *confi
 /* Refuses more copies than hosts, and too few partitions for the workers of all hosts. */
 enum ctl_exit first_options_check_hosts(struct ctl *ctl, const struct first_config *config);
 
+/* Fits the options to the hosts that remain after a removal, or refuses it if they are too few. */
+enum ctl_exit first_options_shrink(struct ctl *ctl, struct first_config *config);
+
 bool first_options_is_address(const char *host);
 /* Whether two names or addresses differ at most in their spelling. */
 bool first_options_is_same_host(const char *one, const char *other);

@@ -382,13 +382,13 @@ static enum ctl_exit certify_host(struct ctl *ctl, const char *folder, const cha
 		former ? X509_get_ext_d2i(former, NID_subject_alt_name, NULL, NULL) : NULL;
 	const bool is_read = names && sk_GENERAL_NAME_num(names) < (int)CERTIFIED_HOSTS_MAX;
 	const char *hosts[CERTIFIED_HOSTS_MAX] = { added };
-	uint32_t count = 1;
+	uint32_t count = added ? 1 : 0;
 	enum ctl_exit code;
 
 	for (int i = 0; is_read && i < sk_GENERAL_NAME_num(names); i++) {
 		const char *host = host_of(sk_GENERAL_NAME_value(names, i), addresses[i]);
 
-		if (host && !first_options_is_same_host(host, added) &&
+		if (host && !(added && first_options_is_same_host(host, added)) &&
 		    !(dropped && first_options_is_same_host(host, dropped)))
 			hosts[count++] = host;
 	}
@@ -512,8 +512,8 @@ static enum ctl_exit put_config(struct ctl *ctl, const struct first_config *conf
 	return code == CTL_OK ? put_file(ctl, path, text, strlen(text), MODE_PUBLIC) : code;
 }
 
-enum ctl_exit secure_files_add_host(struct ctl *ctl, const struct first_config *config,
-				    const char *added, const char *dropped)
+enum ctl_exit secure_files_change_hosts(struct ctl *ctl, const struct first_config *config,
+					const char *added, const char *dropped)
 {
 	char *text = compose(config, first_config_write_new_join);
 	enum ctl_exit code;

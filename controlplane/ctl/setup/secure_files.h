@@ -25,11 +25,11 @@ enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char 
 /* The same, and also the user app, godwitctl.env and godwitd.yaml. Returns CTL_NO if the last exists. */
 enum ctl_exit secure_files_init_cluster(struct ctl *ctl, const struct first_config *config);
 
-/* Renews the certificate with 'added' and without 'dropped', which may be NULL, and keeps its other
- * names. Then it writes the hosts of 'config' into godwitctl.env and godwitd.yaml.
+/* Renews the certificate with 'added' and without 'dropped', and keeps its other names. Either may
+ * be NULL. Then it writes the hosts of 'config' into godwitctl.env and godwitd.yaml.
  */
-enum ctl_exit secure_files_add_host(struct ctl *ctl, const struct first_config *config,
-				    const char *added, const char *dropped);
+enum ctl_exit secure_files_change_hosts(struct ctl *ctl, const struct first_config *config,
+					const char *added, const char *dropped);
 
 /* Makes client-NAME.pem in such a folder, with a certificate and its key. */
 enum ctl_exit secure_files_certify(struct ctl *ctl, const char *folder, const char *name);
