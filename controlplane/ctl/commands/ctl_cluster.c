@@ -729,7 +729,7 @@ const struct command commands_cluster[] = {
 	  "take a minute or more to show: godwitctl top asks each node.\n"
 	  "--wide adds workers, weight, the address of the bus, the release and the kind of data "
 	  "port. It asks each node for the last two,\n"
-	  "and the release is \"older\" before 0.7.0. The JSON also tells whether a "
+	  "and the release is \"older\" if a node does not tell it. The JSON also tells whether a "
 	  "node is flapping or has a broken link.\n",
 	  run_nodes, COMMAND_LOOKS },
 	{ "partitions", "[--of NODE]", "list the partitions, their owners and their load",

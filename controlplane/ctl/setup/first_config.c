@@ -115,13 +115,13 @@ static void write_node(const struct first_config *config, FILE *out)
 		config->options.data_workers);
 	if (has_trust(config))
 		fprintf(out,
-			"  # Clients in C and Python need no login, but must be in these "
+			"  # Clients in C, Go and Python need no login, but must be in these "
 			"networks.\n"
 			"  clear: allow\n"
 			"  allow: \"%s\"\n",
 			options_value_text(&config->options, "tcp.allow", text));
 	else
-		fputs("  # Clients in C and Python have to log in, and then encrypt their "
+		fputs("  # Clients in C, Go and Python have to log in, and then encrypt their "
 		      "requests.\n"
 		      "  clear: refuse\n",
 		      out);
