@@ -109,13 +109,17 @@ static const char *doubt_networks(const struct option *option, const char *text,
 	for (uint32_t i = 0; i < list->count; i++) {
 		const struct network *network = &list->items[i];
 		const struct node_address start = network_start(network);
+		const bool is_nobody = network->prefix == network_host_prefix(&start) &&
+				       node_address_is_wildcard(&start);
 
 		if (is_of_guests && network->prefix == 0)
 			return "with a prefix of 0, every host may write without a login: name "
 			       "only the "
 			       "networks of your clients";
-		if (network->prefix == network_host_prefix(&start) &&
-		    node_address_is_wildcard(&start))
+		if (is_of_guests && is_nobody)
+			return "0.0.0.0 and :: are the addresses of no host: name the networks of "
+			       "your clients";
+		if (is_nobody)
 			return node_address_is_ipv4(&start)
 				       ? "0.0.0.0 alone is the address of no host: write 0.0.0.0/0 "
 					 "for all"

@@ -386,8 +386,8 @@ struct core;
 #define FRONT_CENSUS_MS 1000u
 
 /* The census, which lists the busiest clients, has this many rows. When it is full, busier clients
- * displace the others. A client with an old secret displaces every client without one, so that an
- * operator finds it even while it is idle.
+ * displace the others. A few rows stay with clients that have an old secret, so that an operator
+ * finds some of those even while they are idle.
  */
 #define FRONT_CENSUS_CLIENTS 256u
 

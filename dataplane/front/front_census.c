@@ -43,14 +43,6 @@ static uint64_t weight_of(const struct front_client *client)
 	return client->requests * REQUEST_WEIGHT + client->held_size;
 }
 
-/* Returns whether 'a' has to make way for 'b' in a full table. */
-static bool is_lighter(const struct front_client *a, const struct front_client *b)
-{
-	if ((a->secret == FRONT_SECRET_OLD) != (b->secret == FRONT_SECRET_OLD))
-		return b->secret == FRONT_SECRET_OLD;
-	return weight_of(a) < weight_of(b);
-}
-
 static bool is_same(const struct front_client *a, const struct front_client *b)
 {
 	return a->protocol == b->protocol && node_address_same_host(&a->address, &b->address) &&
@@ -68,11 +60,15 @@ static void add_up(struct front_client *row, const struct front_client *client)
 	}
 }
 
+/* If the client's rows are all taken, it displaces the lightest one that weighs less. One of these
+ * rows is reserved for an old secret, so that the table has such a client whenever there is one.
+ */
 static void merge(struct front_client *table, const struct front_client *client)
 {
 	const uint32_t hash = wire_key_hash(client->address.ip, sizeof(client->address.ip)) +
 			      wire_key_hash(client->user, (uint32_t)strlen(client->user));
-	struct front_client *lightest = &table[hash % FRONT_CENSUS_CLIENTS];
+	struct front_client *lightest = NULL;
+	bool has_old = false;
 
 	for (uint32_t i = 0; i < PROBES_MAX; i++) {
 		struct front_client *row = &table[(hash + i) % FRONT_CENSUS_CLIENTS];
@@ -85,10 +81,13 @@ static void merge(struct front_client *table, const struct front_client *client)
 			add_up(row, client);
 			return;
 		}
-		if (is_lighter(row, lightest))
+		if (row->secret == FRONT_SECRET_OLD && !has_old)
+			has_old = true;
+		else if (!lightest || weight_of(row) < weight_of(lightest))
 			lightest = row;
 	}
-	if (is_lighter(lightest, client))
+	if (weight_of(lightest) < weight_of(client) ||
+	    (client->secret == FRONT_SECRET_OLD && !has_old))
 		*lightest = *client;
 }
 

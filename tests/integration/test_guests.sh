@@ -48,8 +48,13 @@ as_stranger() {
 	in_net "$1" env -u GODWIT_ADMIN -u GODWIT_CA_FILE -u GODWIT_TOKEN_FILE "$GODWITCTL" --timeout $((5 * TIME_FACTOR))s "${@:2}"
 }
 
+# list_port PORT PATTERN: counts the replies to 20 writes that have this pattern.
+list_port() {
+	awk -v port="$1" -v pattern="$2" '$0 ~ pattern { count++ } END { if (count) print port (count == 20 ? "" : ":" count) }'
+}
+
 # served_ports MACHINE HOST [USER]: lists the ports of HOST that take writes, with that user's login or without one.
-# The keys have several owners, so the nodes also forward and redirect.
+# The keys have several owners, so the nodes also forward and redirect. A port that takes only some of them is listed as PORT:COUNT.
 served_ports() {
 	local machine=$1 host=$2 port tls ca=$WORK/secrets/ca.pem bracketed=$2 secret login='' redis=() http=() data=() sets
 	[[ $host != *:* ]] || bracketed=[$host]
@@ -63,11 +68,11 @@ served_ports() {
 	for port in 6379 6380 7379 7380; do
 		tls=()
 		((port % 2)) || tls=(--tls --cacert "$ca")
-		! seq -f 'set key:%g v' 20 | in_net "$machine" redis-cli -c -h "$host" -p $port "${tls[@]}" "${redis[@]}" | grep -cx OK >&2 || echo $port
+		seq -f 'set key:%g v' 20 | in_net "$machine" redis-cli -c -h "$host" -p $port "${tls[@]}" "${redis[@]}" | list_port $port '^OK$' || true
 	done
 	sets=$login$(printf 'ms key:%d 1\r\nv\r\n' {1..20})$'\nquit\r\n'
-	! in_net "$machine" nc -w 10 "$host" 11211 <<<"$sets" | grep -c ^HD >&2 || echo 11211
-	[[ $(in_net "$machine" timeout 10 openssl s_client -quiet -connect "$bracketed:11212" <<<"$sets") != *HD* ]] || echo 11212
+	in_net "$machine" nc -w 10 "$host" 11211 <<<"$sets" | list_port 11211 ^HD || true
+	in_net "$machine" timeout 10 openssl s_client -quiet -connect "$bracketed:11212" <<<"$sets" | list_port 11212 ^HD || true
 	for port in 7700 7701; do
 		! as_stranger "$machine" "${data[@]}" --server "$bracketed:$port" set k v >&2 || echo $port
 	done
@@ -122,6 +127,17 @@ test_trust_needs_no_comment_and_still_refuses_users_outside() {
 	start_the_nodes
 	expect_equal "ports for a trusted client" "$(served_ports inside 10.77.0.2 | xargs)" "$TCP_PORTS 7700 7701"
 	expect_equal "a user's write outside" "$(code_of ctl outside --admin 10.77.0.2:7781 --timeout 1s set k v)" 3
+	expect_match "its advice" "$(cat "$WORK/output")" 'data.allow'
+}
+
+# Scripts for release 0.6.0 switch the guests of --trust off, and those of other files on.
+test_users_guests_still_decides_in_the_files_of_init() {
+	PRODUCTION_TRUST=10.77.0.9 prepare_the_machines ''
+	sed -i 's/guests: on/guests: off/' "$WORK"/{a,b,c}/godwitd.yaml
+	start_the_nodes
+	expect_match "a write without a login" "$(in_net inside redis-cli -h 10.77.0.2 set k v)" NOAUTH
+	"$GODWITCTL" init "$WORK/plain" --store a b c >"$WORK/output"
+	grep -q '^#.*users.guests' "$WORK/plain/users" || fail "users.guests would admit nobody beside this file of users"
 }
 
 test_init_and_the_node_refuse_what_would_admit_every_network() {

@@ -25,7 +25,7 @@ test_removing_a_host_keeps_other_names_and_options() {
 	expect_equal "variables" "$(env -C "$files" sh -c '. ./godwitctl.env; printenv GODWIT_ADMIN GODWIT_SERVER' | xargs)" \
 		'[fd00::2]:7781,[fd00::3]:7781,[fd00::5]:7781 [fd00::2]:7700,[fd00::3]:7700,[fd00::5]:7700'
 	sed -i /votes_file/d "$files/godwitd.yaml"
-	expect_match "steps without a file of votes" "$("$GODWITCTL" host remove "$files" fd00::5 2>&1)" 'two nodes cannot fail over.*from cluster.join of the other nodes'
+	expect_match "steps without a file of votes" "$("$GODWITCTL" host remove "$files" fd00::5 2>&1)" 'two nodes cannot fail over.*the other nodes the new cluster.join and cluster.expect'
 }
 
 # expect_refusal CODE PATTERN ARGUMENT...

@@ -241,8 +241,7 @@ test_a_cluster_of_init_downgrades_under_load() {
 	PRODUCTION_TRUST=10.77.0.0/24 PRODUCTION_DELAY_US=500 production_form
 	store_sizes a
 	use_release "$LAST_RELEASE"
-	sed -i '/partitions_min/d; /guests: always/d' "$WORK"/{secrets,a,b,c}/godwitd.yaml
-	echo 'all write none *' >>"$WORK/secrets/users"
+	sed -i '/partitions_min/d; /guests_comment/d' "$WORK"/{secrets,a,b,c}/godwitd.yaml
 	checked_load_start 3000
 	for node in c b a; do
 		node_stop $node

@@ -83,7 +83,7 @@ test_godwitctl_makes_the_files_and_checks_them() {
 	openssl verify -x509_strict -purpose sslserver -CAfile "$WORK/ca.pem" "$WORK/node.pem" >"$WORK/output"
 	secret=$(ctl a user add "$WORK/users" app write app:)
 	ctl a user add "$WORK/users" ann read --all-keys --certificate
-	expect_match "a second line" "$(ctl a user add "$WORK/users" app read app: 2>&1)" 'app exists, and its earlier secrets keep their rights'
+	expect_match "a second line" "$(ctl a user add "$WORK/users" app read app: 2>&1)" 'app exists, and its earlier lines keep their rights'
 	ctl a secure client "$WORK" ann >"$WORK/output"
 	kept=$(cat "$WORK"/{ca.pem,cluster.key,users})
 	expect_equal "a pattern" "$(code_of ctl a user add "$WORK/users" bob write 'b:*')" 2

@@ -252,14 +252,30 @@ json_t *hot_keys_merge_json(const json_t *answers)
 			 inspection_nodes_json(answers));
 }
 
+/* Returns the names of the nodes that have not answered, or whose release knows no old secrets. */
+static json_t *unchecked_json(const json_t *answers)
+{
+	json_t *names = json_array();
+	const json_t *answer;
+	size_t i;
+
+	json_array_foreach(answers, i, answer)
+	{
+		if (!json_object_get(json_object_get(answer, "body"), "with_old_secret"))
+			json_array_append(names, json_object_get(answer, "name"));
+	}
+	return names;
+}
+
 json_t *tcp_clients_merge_json(const json_t *answers)
 {
-	return json_pack("{so so so so}", "by_requests",
+	return json_pack("{so so so so so}", "by_requests",
 			 merge(answers, "clients", "requests_per_s", TCP_CLIENTS_MAX), "by_memory",
 			 merge(answers, "clients", "held_bytes", TCP_CLIENTS_MAX),
 			 "with_old_secret",
 			 merge(answers, "with_old_secret", "requests_per_s", TCP_CLIENTS_MAX),
-			 "nodes", inspection_nodes_json(answers));
+			 "secrets_unchecked", unchecked_json(answers), "nodes",
+			 inspection_nodes_json(answers));
 }
 
 json_t *slow_requests_merge_json(const json_t *answers)

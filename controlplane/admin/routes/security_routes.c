@@ -115,7 +115,7 @@ static void judge_front(json_t *findings, const struct security_facts *facts,
 					: "set users.file",
 	};
 
-	if (has_anonymous && options->users_guests != OPTION_GUESTS_OFF)
+	if (has_anonymous && options->users_admits_guests)
 		port.remedy = "set users.guests to off, and give no user the proof none";
 	for (uint32_t i = 0; i < door.listeners->count; i++) {
 		port.address = door.listeners->items[i].endpoint;

@@ -120,6 +120,20 @@ static enum ctl_exit run_hot(struct ctl *ctl, int argc, char **argv)
 
 /* ---- clients ---- */
 
+/* An empty list would let an operator remove a secret, so it counts only if all nodes have looked. */
+static enum ctl_exit judge_old_secrets(struct ctl *ctl, const json_t *reply)
+{
+	const json_t *unchecked = json_object_get(reply, "secrets_unchecked");
+	const char *name = json_string_value(json_array_get(unchecked, 0));
+
+	if (json_array_size(json_object_get(reply, "with_old_secret")) > 0 || (unchecked && !name))
+		return CTL_OK;
+	return command_fail(ctl, CTL_ERROR,
+			    "cannot tell who has an old secret, because %s%s does not answer or is "
+			    "not upgraded",
+			    name ? "node " : "a node", name ? name : "");
+}
+
 static enum ctl_exit run_clients(struct ctl *ctl, int argc, char **argv)
 {
 	bool by_memory = command_take_word(&argc, argv, "--memory");
@@ -133,11 +147,12 @@ static enum ctl_exit run_clients(struct ctl *ctl, int argc, char **argv)
 	if (by_memory && by_secret)
 		return command_usage(ctl, "choose either --memory or --old-secrets");
 	code = admin_get(ctl, "/v1/clients", &reply);
-	if (code != CTL_OK)
-		return code;
-	if (ctl->output == CTL_OUTPUT_JSON)
+	if (code == CTL_OK && by_secret)
+		code = judge_old_secrets(ctl, reply);
+	if (code == CTL_OK && ctl->output == CTL_OUTPUT_JSON)
 		code = command_print_json(ctl, reply);
-	else if (request_view_clients(reply, list, ctl->is_wide || by_secret, ctl->out) != 0)
+	else if (code == CTL_OK &&
+		 request_view_clients(reply, list, ctl->is_wide || by_secret, ctl->out) != 0)
 		code = command_fail(ctl, CTL_ERROR, "out of memory");
 	json_decref(reply);
 	return code;
@@ -172,7 +187,7 @@ const struct command commands_requests[] = {
 	  "show the TCP clients with the most requests or memory",
 	  "The 20 memcached and Redis clients that sent most in the last second;\n"
 	  "--memory: those for which a node holds the most commands, replies and values.\n"
-	  "A row adds up the connections of one host and user to one node and protocol.\n"
+	  "A row adds up the connections of one host, user and secret to one node and protocol.\n"
 	  "ADDRESS has the port of the connection that weighs most.\n"
 	  "--wide adds SECRET, which is old if users.file has a later secret for that user, and "
 	  "otherwise newest. "

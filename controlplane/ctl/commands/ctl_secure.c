@@ -342,7 +342,8 @@ const struct command commands_secure[] = {
 	  "The cluster gets at least 256 partitions, or exactly N with --partitions N.\n"
 	  "--guests NETWORK lets clients in a network such as 10.0.0.0/24 read and write all keys "
 	  "without TLS or a login. Clients elsewhere log in as usual. It may be repeated.\n"
-	  "--trust NETWORK does the same, but other networks can then use only HTTPS.\n"
+	  "--trust NETWORK admits that network and each node's loopback address in the same way, "
+	  "but other networks can then use only HTTPS.\n"
 	  "Secrets that the directory has are kept, and a godwitd.yaml is never replaced.\n",
 	  run_init_cluster, COMMAND_CHANGES },
 	{ "host add", "DIR HOST [--replace OLD]", "add a host to the files of init",
@@ -353,8 +354,8 @@ const struct command commands_secure[] = {
 	{ "host remove", "DIR HOST", "take a retired host out of the files of init",
 	  "It renews the certificate without HOST, and removes HOST from godwitd.yaml and "
 	  "godwitctl.env. If fewer hosts remain than cluster.expect says, it lowers that.\n"
-	  "It asks no node, so first end the membership by cluster leave or cluster remove. The "
-	  "other nodes need no change.\n",
+	  "It asks no node, so first end the membership by cluster leave or cluster remove. It "
+	  "says whether the other nodes need a change; those with files of votes do not.\n",
 	  run_remove_host, COMMAND_CHANGES },
 	{ "secure init", "DIR HOST...", "make certificates, a cluster key and a first user",
 	  "Each HOST is a name or an address at which clients reach a node. The command says "

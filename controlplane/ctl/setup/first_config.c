@@ -197,7 +197,8 @@ static void write_access(const struct first_config *config, FILE *out)
 		fprintf(out,
 			"  # Without a login, Redis and memcached clients may read and write all "
 			"keys.\n"
-			"  guests: always\n"
+			"  guests: on\n"
+			"  guests_comment: ignored\n"
 			"tcp:\n"
 			"  # Only these networks may connect. Without this line, everybody could "
 			"write.\n"
@@ -487,7 +488,7 @@ void first_config_print_removal_steps(const struct first_config *config, const c
 	      out);
 	print_other_nodes(
 		&config->options,
-		"Remove the host from cluster.join of the other nodes, or they wait for it after\n"
-		"a restart. They need no restart now.\n",
+		"Give the other nodes the new cluster.join and cluster.expect of godwitd.yaml, or\n"
+		"they wait for the host after a restart. They need no restart now.\n",
 		out);
 }

@@ -148,11 +148,11 @@ static enum ctl_exit append_line(struct ctl *ctl, struct secret_file *file, cons
 	if (size >= room)
 		return command_fail(ctl, CTL_ERROR, "a file of users may have at most 16 KiB");
 	if (has_user(file, line, (size_t)name_size))
-		command_fail(
-			ctl, CTL_OK,
-			"%.*s exists, and its earlier secrets keep their rights; when its clients "
-			"have the new one, end those by user remove --old-secrets",
-			name_size, line);
+		command_fail(ctl, CTL_OK,
+			     "%.*s exists, and its earlier lines keep their rights; user remove "
+			     "ends all "
+			     "lines, and with --old-secrets only the secrets before the last one",
+			     name_size, line);
 	file->size += size;
 	return CTL_OK;
 }
@@ -521,7 +521,8 @@ enum ctl_exit secure_files_change_hosts(struct ctl *ctl, const struct first_conf
 	if (!text)
 		return command_fail(ctl, CTL_ERROR,
 				    "nothing was changed: godwitd.yaml needs its list on one line, "
-				    "as in join: [\"a:7800\", \"b:7800\"]");
+				    "as in join: [\"a:7800\", \"b:7800\"], and a line such as "
+				    "expect: 3 under cluster");
 	code = certify_host(ctl, config->folder, added, dropped);
 	if (code == CTL_OK)
 		code = put_config(ctl, config, text);
@@ -532,6 +533,8 @@ enum ctl_exit secure_files_change_hosts(struct ctl *ctl, const struct first_conf
 /* The configuration is written last, so a run that has failed can be repeated. */
 enum ctl_exit secure_files_init_cluster(struct ctl *ctl, const struct first_config *config)
 {
+	/* Scripts may still set users.guests in other files, and that option needs its comment. */
+	const bool has_guest_networks = config->options.users_guest_networks.count > 0;
 	const char *hosts[OPTION_ENDPOINT_COUNT_MAX];
 	char path[PATH_MAX], *text;
 	enum ctl_exit code;
@@ -546,7 +549,8 @@ enum ctl_exit secure_files_init_cluster(struct ctl *ctl, const struct first_conf
 			path);
 	for (uint32_t i = 0; i < config->host_count; i++)
 		hosts[i] = config->hosts[i];
-	code = fill_folder(ctl, config->folder, hosts, config->host_count, "\n" FORMAT_COMMENT);
+	code = fill_folder(ctl, config->folder, hosts, config->host_count,
+			   has_guest_networks ? "\n" FORMAT_COMMENT : "\n" GUESTS_COMMENT);
 	if (code == CTL_OK && !has_file(config->folder, "app.secret"))
 		code = make_user(ctl, config->folder, "app", "write", "");
 	if (code != CTL_OK)

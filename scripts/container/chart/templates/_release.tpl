@@ -49,7 +49,8 @@
 {{- $hasPasswords := or (include "godwit.isGiven" (list .Values "tcp.password_file")) (include "godwit.isGiven" (list .Values "memcached.password_file")) -}}
 {{- if and .Values.existingSecret (include "godwit.hasUsersFile" .) (not $hasPasswords) -}}
   {{- with lookup "v1" "Secret" .Release.Namespace .Values.existingSecret | dig "data" "users" "" | b64dec -}}
-    {{- $hasGuests := and (contains (include "godwit.guestsLine" $) .) (not (empty (include "godwit.hasGuests" $))) -}}
+    {{- $ignoresComment := eq (include "godwit.valueOf" (list $ "users.guests_comment")) "ignored" -}}
+    {{- $hasGuests := and (or $ignoresComment (contains (include "godwit.guestsLine" $) .)) (not (empty (include "godwit.hasGuests" $))) -}}
     {{- regexMatch `(?m)^[ \t]*[^#\s]\S*[ \t]+(read|write)[ \t]+none\s` . | or $hasGuests | ternary "open" "closed" -}}
   {{- else -}}
     unknown

@@ -32,10 +32,31 @@ static void an_idle_client_with_an_old_secret_keeps_its_row(void)
 	front_census_destroy(census);
 }
 
+static void idle_clients_with_an_old_secret_leave_room_for_a_busy_one(void)
+{
+	struct front_client rows[FRONT_CENSUS_CLIENTS] = { 0 };
+	struct front_census *census = front_census_create();
+	uint64_t requests = 0;
+
+	for (uint32_t ipv4 = 1; ipv4 <= 20 * FRONT_CENSUS_CLIENTS; ipv4++) {
+		if (ipv4 == 10 * FRONT_CENSUS_CLIENTS)
+			front_census_add(census, client_at(ipv4, FRONT_SECRET_NEWEST, 7));
+		else
+			front_census_add(census, client_at(ipv4, FRONT_SECRET_OLD, 0));
+	}
+	front_census_publish(census, FRONT_CENSUS_MS);
+	front_census_read(census, rows);
+	for (uint32_t i = 0; i < FRONT_CENSUS_CLIENTS; i++)
+		requests += rows[i].requests;
+	CU_ASSERT_EQUAL(requests, 7);
+	front_census_destroy(census);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(an_idle_client_with_an_old_secret_keeps_its_row),
+		UNIT_TEST(idle_clients_with_an_old_secret_leave_room_for_a_busy_one),
 		{ NULL, NULL },
 	};
 

@@ -300,6 +300,34 @@ static void wide_nodes_have_their_release_and_port(void)
 	ctl_run_fini(&run);
 }
 
+static void no_old_secrets_are_reported_only_if_all_nodes_have_looked(void)
+{
+	static const struct {
+		const char *reply;
+		enum ctl_exit code;
+		const char *text;
+	} rows[] = {
+		{ "{\"with_old_secret\": [], \"secrets_unchecked\": []}", CTL_OK, "no connection" },
+		{ "{\"with_old_secret\": [], \"secrets_unchecked\": [\"b\"]}", CTL_ERROR,
+		  "node b" },
+		{ "{\"by_requests\": []}", CTL_ERROR, "is not upgraded" },
+	};
+	struct ctl_run run;
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		const struct fake_step steps[] = {
+			{ .request = "GET /v1/clients", .status = 200, .reply = rows[i].reply },
+			{ 0 },
+		};
+
+		ctl_run_steps(&run, steps, CTL_WORDS("clients", "--old-secrets"));
+		CU_ASSERT_EQUAL(run.code, rows[i].code);
+		CU_ASSERT_PTR_NOT_NULL(
+			strstr(run.code == CTL_OK ? run.out : run.err, rows[i].text));
+		ctl_run_fini(&run);
+	}
+}
+
 static void partitions_are_listed_all_or_of_one_node(void)
 {
 	static const struct fake_step steps[] = {
@@ -804,6 +832,7 @@ int main(void)
 		UNIT_TEST(lost_items_can_be_left_out_of_the_check),
 		UNIT_TEST(nodes_are_listed_with_a_mark_at_the_one_asked),
 		UNIT_TEST(wide_nodes_have_their_release_and_port),
+		UNIT_TEST(no_old_secrets_are_reported_only_if_all_nodes_have_looked),
 		UNIT_TEST(partitions_are_listed_all_or_of_one_node),
 		UNIT_TEST(partitions_are_listed_when_their_load_is_not_known),
 		UNIT_TEST(a_node_without_partitions_is_not_one_that_is_not_there),
