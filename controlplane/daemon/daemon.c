@@ -26,6 +26,7 @@ static const struct module *const modules[] = {
 	&module_dpdk,
 	&module_secrets,
 	&module_stand_in,
+	&module_snapshot_conversion,
 	&module_dataplane,
 	&module_cluster,
 	&module_names,
@@ -156,7 +157,8 @@ static uint32_t prepare(struct daemon *daemon)
 			 option_ipv4(&daemon->options->data_address) ? "127.0.0.1" : "::1",
 			 daemon->options->data_udp_port, error);
 	host_read_nic(&daemon->host, daemon->options);
-	snapshot_found_take_partitions(daemon->options);
+	snapshot_found_take_partitions(daemon->options,
+				       memory_plan_partitions(daemon->options, &daemon->host));
 	memory_plan_choose_limit(daemon->options, &daemon->host);
 	eal_plan_add_threads(daemon->options, &daemon->host);
 	mistakes = host_check_limits(daemon->options, daemon->log->stream);

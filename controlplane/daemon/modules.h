@@ -97,7 +97,7 @@ struct module {
 /* modules_serving.c */
 extern const struct module module_loop, module_snapshot_file, module_dpdk, module_secrets,
 	module_dataplane, module_cluster, module_names, module_snapshot_saves, module_tickets,
-	module_front, module_workers, module_snapshot_load;
+	module_front, module_workers, module_snapshot_conversion, module_snapshot_load;
 
 /* modules_moves.c */
 extern const struct module module_migrator, module_balancer, module_steering, module_migrations;

@@ -54,6 +54,11 @@ static void close_snapshot(struct daemon *daemon)
 	snapshot_daemon_destroy(daemon->snapshots);
 }
 
+static int convert_snapshot(struct daemon *daemon, char *error)
+{
+	return snapshot_daemon_convert(daemon->snapshots, error, ERROR_SIZE);
+}
+
 static int start_snapshot(struct daemon *daemon, char *error)
 {
 	return snapshot_daemon_start(daemon->snapshots, daemon->dataplane, daemon->membership,
@@ -319,6 +324,7 @@ static void stop_workers(struct daemon *daemon)
 
 const struct module module_loop = { "control", start_loop, stop_loop };
 const struct module module_snapshot_file = { "snapshot", open_snapshot, close_snapshot };
+const struct module module_snapshot_conversion = { "snapshot", convert_snapshot, NULL };
 const struct module module_dpdk = { "dpdk", start_dpdk, stop_dpdk };
 const struct module module_secrets = { "secrets", open_secrets, close_secrets };
 const struct module module_dataplane = { "dataplane", start_dataplane, stop_dataplane };

@@ -164,9 +164,14 @@ static int open_file(struct snapshot_daemon *daemon, char *error, size_t error_s
 			 result == -EROFS ? ". Under systemd, name it in ReadWritePaths=" : "");
 		return -1;
 	}
-	if (find_file(daemon, error, error_size) != 0)
-		return -1;
-	return daemon->found.needs_conversion ? convert_file(daemon, error, error_size) : 0;
+	return find_file(daemon, error, error_size);
+}
+
+int snapshot_daemon_convert(struct snapshot_daemon *daemon, char *error, size_t error_size)
+{
+	if (!daemon || !daemon->found.needs_conversion)
+		return 0;
+	return convert_file(daemon, error, error_size);
 }
 
 int snapshot_daemon_create(struct snapshot_daemon **daemon,

@@ -26,10 +26,14 @@ struct snapshot_daemon_options {
  */
 struct snapshot_daemon;
 
-/* Locks the path, and reads all of the file but its items. Rewrites a single node's file if it has other partitions than this node. */
+/* Locks the path, and reads all of the file but its items. */
 int snapshot_daemon_create(struct snapshot_daemon **daemon,
 			   const struct snapshot_daemon_options *options, char *error,
 			   size_t error_size);
+/* Rewrites a single node's file if it has other partitions than this node, which can take minutes.
+ * Call it before the cluster looks at the file. Accepts NULL.
+ */
+int snapshot_daemon_convert(struct snapshot_daemon *daemon, char *error, size_t error_size);
 void snapshot_daemon_destroy(struct snapshot_daemon *daemon);
 
 /* For cluster_config.snapshot. NULL: there is no file. */

@@ -114,11 +114,11 @@ static enum snapshot_outcome read_cluster(struct snapshot_found *found,
 	return SNAPSHOT_FOREIGN;
 }
 
-static bool takes_partitions(const struct options *options, const struct snapshot_info *info)
+static bool takes_partitions(const struct options *options, const struct snapshot_info *info,
+			     uint32_t planned)
 {
 	/* A cluster has its number for life, so the file of a single node must not lower it. */
-	if (!info->cluster && options->cluster_listen.port != 0 &&
-	    info->partition_count < options->storage_partitions)
+	if (!info->cluster && options->cluster_listen.port != 0 && info->partition_count < planned)
 		return false;
 	if (options->partitions_origin != PARTITIONS_SET)
 		return options->partitions_origin == PARTITIONS_BY_WORKERS;
@@ -126,7 +126,7 @@ static bool takes_partitions(const struct options *options, const struct snapsho
 	       options_yield_partitions(options->storage_partitions, info->partition_count);
 }
 
-void snapshot_found_take_partitions(struct options *options)
+void snapshot_found_take_partitions(struct options *options, uint32_t planned)
 {
 	struct snapshot_found found = { 0 };
 
@@ -134,7 +134,7 @@ void snapshot_found_take_partitions(struct options *options)
 		return;
 	snapshot_found_open(&found, options->storage_snapshot, options);
 	if ((found.reader.head.items > 0 || found.info.cluster) &&
-	    takes_partitions(options, &found.info) &&
+	    takes_partitions(options, &found.info, planned) &&
 	    options_allow_partitions(found.info.partition_count, options->data_workers)) {
 		options->storage_partitions = found.info.partition_count;
 		options->partitions_origin = PARTITIONS_OF_SNAPSHOT;

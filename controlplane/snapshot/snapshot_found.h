@@ -25,8 +25,10 @@ struct snapshot_found {
 	bool needs_conversion;
 };
 
-/* Gives the options the number of partitions of their snapshot, unless they insist on another one. snapshot_found_open() reports a bad file. */
-void snapshot_found_take_partitions(struct options *options);
+/* Gives the options the number of partitions of their snapshot, unless they insist on another one.
+ * 'planned' is the number that the node would choose without a file. snapshot_found_open() reports a bad file.
+ */
+void snapshot_found_take_partitions(struct options *options, uint32_t planned);
 
 /* Reads all of the file at 'path' but its items. GOOD also if there is none; else the reader has the problem. To be closed in any case. */
 enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const char *path,

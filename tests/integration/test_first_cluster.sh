@@ -98,6 +98,8 @@ test_all_kinds_of_items_reach_the_cluster() {
 test_the_first_host_brings_fewer_partitions_to_more_workers() {
 	prepare
 	single_fill a --set storage.partitions=16
+	expect_match "the check of the configuration" "$(in_net a "$GODWITD" --check-config --config "$TOP/scripts/service/godwitd.yaml" \
+		--set storage.snapshot="$WORK/a/snapshot" --set storage.slots=on 2>&1)" 'the start will rewrite this file'
 	PRODUCTION_OPTIONS+=(--set data.workers=2)
 	form 256 a c b
 	expect_equal "items" "$(count_of a)" 500
@@ -125,7 +127,7 @@ test_a_file_with_slots_of_the_last_release_reaches_the_cluster() {
 	expect_equal "items" "$(count_of a)" 500
 }
 
-test_a_crash_before_the_first_save_loses_nothing() {
+test_a_crash_after_the_conversion_loses_nothing() {
 	prepare
 	single_fill b
 	production_start b

@@ -107,12 +107,28 @@ test_a_proxy_tells_of_few_partitions_and_of_each_setting_that_differs() {
 	wait_until 20 says 2 'outgrown its 4 partitions: its 6 workers can use at most 66 %'
 }
 
-# Release 0.4.0 would have chosen 128, so the second node's option has matched.
-test_a_node_with_an_earlier_choice_set_follows_a_founder_with_much_memory() {
+# Writes $WORK/large, which runs godwitd on a machine that seems to have 100 GB.
+pretend_much_memory() {
 	sed 's/^MemTotal:.*/MemTotal: 100000000 kB/' /proc/meminfo >"$WORK/meminfo"
 	# shellcheck disable=SC2016 # the script expands it
 	printf '#!/bin/sh\nmount --bind %s /proc/meminfo && exec %s "$@"\n' "$WORK/meminfo" "$GODWITD" >"$WORK/large"
 	chmod +x "$WORK/large"
+}
+
+test_the_file_of_a_single_node_does_not_lower_the_choice_for_much_memory() {
+	net_create a
+	node_start a/single --set data.port.kind=socket --set data.address=127.0.0.1/8 --set storage.snapshot="$WORK/snapshot"
+	ctl a --server 127.0.0.1 set greeting hello >"$WORK/output"
+	node_stop a/single
+	pretend_much_memory
+	GODWITD=$WORK/large found 256 --set storage.memory=32G --set storage.snapshot="$WORK/snapshot"
+	wait_until 20 ctl a cluster check >"$WORK/output"
+	expect_equal "the item" "$(ctl a --server 127.0.0.1 get greeting)" hello
+}
+
+# Release 0.4.0 would have chosen 128, so the second node's option has matched.
+test_a_node_with_an_earlier_choice_set_follows_a_founder_with_much_memory() {
+	pretend_much_memory
 	GODWITD=$WORK/large found 256 --set data.workers=3 --set storage.memory=32G
 	socket_node 2 "${JOIN[@]}" --set storage.partitions=128
 	wait_until 20 is_member 2 256

@@ -192,6 +192,13 @@ static int read_snapshot(const struct check *check, char *error)
 		log_warning(check->log, "snapshot",
 			    "its items took more than storage.memory, and may not fit: raise that",
 			    "megabytes=%" PRIu64, (found.salvage.head.memory >> 20) + 1);
+	if (outcome == SNAPSHOT_GOOD && found.needs_conversion)
+		log_warning(
+			check->log, "snapshot",
+			"the start will rewrite this file of a single node for other partitions "
+			"or slots, and give its items new versions. The disk needs room for a "
+			"second copy. Copy the file first if you may return to an earlier release",
+			"path=\"%s\"", path);
 	if (outcome == SNAPSHOT_GOOD)
 		snapshot_found_warn(&found, path, check->log);
 	snapshot_found_close(&found);
@@ -448,7 +455,7 @@ uint32_t config_check_machine(const struct options *given, FILE *errors, bool *h
 	options_warn(options, &log);
 	host_read(&host);
 	host_choose_port(&chosen, error, sizeof(error));
-	snapshot_found_take_partitions(&chosen);
+	snapshot_found_take_partitions(&chosen, memory_plan_partitions(&chosen, &host));
 	memory_plan_choose_limit(&chosen, &host);
 	eal_plan_add_threads(&chosen, &host);
 	look_at_cpus(&check, &host);

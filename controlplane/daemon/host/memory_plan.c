@@ -303,6 +303,16 @@ static void fit_partitions(struct options *options)
 			RTE_MIN(options->storage_partitions, PARTITIONS_FOR_ALL_MAX);
 }
 
+uint32_t memory_plan_partitions(const struct options *options, const struct host *host)
+{
+	struct options planned = *options;
+
+	memory_plan_choose_limit(&planned, host);
+	if (planned.partitions_origin == PARTITIONS_BY_WORKERS)
+		fit_partitions(&planned);
+	return planned.storage_partitions;
+}
+
 static bool fits_limit(const struct options *options)
 {
 	return options->node_memory_max >= needed_size(options);

@@ -32,6 +32,11 @@ uint64_t memory_plan_reserve(const struct options *options);
 struct memory_gauge_options memory_plan_gauge(const struct options *options,
 					      const struct host *host);
 
+/* Returns the number of partitions that suits the workers and the memory, unless something else has
+ * given one. It may be called before memory_plan_choose_limit(). Pure.
+ */
+uint32_t memory_plan_partitions(const struct options *options, const struct host *host);
+
 /* Fits the number of partitions to the memory, unless an option, a file or a cluster has given it.
  * Where there is a limit: gives storage.memory that rest unless it was set, and reports on 'errors' what does not fit. Returns the
  * number of mistakes. The kind of port must be chosen.
