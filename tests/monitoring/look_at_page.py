@@ -216,6 +216,34 @@ def stalled_work(browser: Browser) -> None:
     wait_for_text(browser, "#problems-title", "What needs attention")
 
 
+# The only migration copies a part of its partition, fails, and begins again. Each answer takes 10 s of the page's time.
+RETRY = """window.realFetch = fetch, window.realNow = Date.now, window.turn = 0, Date.now = () => realNow() + 10000 * turn,
+fetch = async (path, how) => {
+    if (path !== 'v1/migrations')
+        return realFetch(path, how);
+    const answer = await (await realFetch(path, how)).json();
+    turn += turn < 12;
+    answer.jobs = [{ ...answer.jobs[0], partition: 1, job: String(turn >> 1), bytes: 1000 + turn % 2, bytes_expected: 9000 }];
+    return Response.json(answer);
+}, 0"""
+
+
+def failing_work(browser: Browser) -> None:
+    """A migration that fails again and again makes no progress."""
+    browser.open(PLAYED)
+    wait_for_text(browser, "#verdict.work", "rebalancing")
+    browser.run(RETRY)
+    wait_for_text(browser, "#verdict.warn", "^! 1 problem")
+
+
+def unserved_without_a_list(browser: Browser) -> None:
+    """The check says that a partition is not served. An old list of partitions does not overrule it."""
+    browser.open(PLAYED)
+    wait_for_text(browser, "#verdict.good", "all is well")
+    browser.run("window.realFetch = fetch, fetch = (path, how) => path === 'v1/partitions' ? Promise.reject() : realFetch(path, how), 0")
+    wait_for_text(browser, "#problem-list > .bad", "is not served")
+
+
 def full_store(browser: Browser, bench: str) -> None:
     """A store refuses writes. The tile is red while that goes on, and keeps its count afterwards."""
     browser.open(REAL)

@@ -86,6 +86,18 @@ test_work_that_stands_still_becomes_a_problem() {
 	look stalled_work
 }
 
+test_work_that_keeps_failing_becomes_a_problem() {
+	net_create a
+	played --moves 1 --problem '1 partition is on its way' --problem-kind rebalancing
+	look failing_work
+}
+
+test_an_old_list_of_partitions_hides_no_outage() {
+	net_create a
+	played --problem '1 partition is not served' --problem-kind unserved
+	look unserved_without_a_list
+}
+
 test_a_tile_counts_the_writes_that_a_full_store_refuses() {
 	playground --set storage.partitions=256 --set storage.memory=32M
 	look full_store "$BUILD/godwit-bench"

@@ -131,6 +131,7 @@ function isMapNew() {
  */
 function takePartitions(answer) {
 	const isNewlyFenced = ({ partition, state }) => state === "fenced" && grid.partitions[partition]?.isFenced === false;
+	grid.at = Date.now();
 	grid.version = answer.map_version;
 	grid.copies = answer.copies;
 	grid.partitions = answer.partitions.map((one) => ({ ...one, isFenced: one.state === "fenced", state: isNewlyFenced(one) ? "migrating" : one.state }));

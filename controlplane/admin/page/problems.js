@@ -11,26 +11,47 @@ const WORK = new Map([
 	[ "rebalancing", "rebalancing" ],
 	[ "no_share", "a node is joining" ],
 	[ "voters_changing", "members are changing" ],
-	[ "member_fenced", "a node is starting" ],
+	[ "member_fenced", "a node is not ready" ],
 	[ "unsaved", "saving a snapshot" ],
 ]);
 /** Such work counts as a problem once the page has seen it stand still for so long. */
 const STALL_MS = 60000;
 
-const progress = { state : "", at : 0 };
+/** Migrations do these kinds of work. The others have no progress that the page could see. */
+const MIGRATING = [ "leaving", "rebalancing", "no_share" ];
 
-/** Notes when the kinds of work, or the bytes that migrations have copied, last changed. */
-function followProgress(notices)
+/** 'at' has the time of each kind's last progress, and 'copied' the most bytes that each copy has reached. */
+const progress = { at : new Map(), copied : new Map(), finished : undefined };
+
+/** Whether a migration has succeeded, or got further than before. One that fails and begins again has not. */
+function haveMigrationsAdvanced()
 {
 	const { jobs, past } = shown.migrations;
-	const kinds = notices.map(({ kind }) => kind).filter((kind) => WORK.has(kind));
-	const state = JSON.stringify([ kinds, jobs.map((job) => job.bytes), past.find((job) => job.ok)?.job ]);
-	if (state !== progress.state)
-		Object.assign(progress, { state, at : Date.now() });
+	const finished = past.find((job) => job.ok)?.job;
+	let hasAdvanced = finished !== progress.finished;
+	if (hasAdvanced)
+		progress.copied.clear();
+	progress.finished = finished;
+	for (const job of jobs) {
+		const key = `${job.partition} ${job.to}`;
+		const copied = Math.min(job.bytes, job.bytes_expected);
+		if (copied > (progress.copied.get(key) ?? 0)) {
+			progress.copied.set(key, copied);
+			hasAdvanced = true;
+		}
+	}
+	return hasAdvanced;
+}
+
+function followProgress(notices)
+{
+	const hasAdvanced = haveMigrationsAdvanced();
+	const since = (kind) => hasAdvanced && MIGRATING.includes(kind) ? Date.now() : progress.at.get(kind) ?? Date.now();
+	progress.at = new Map(notices.filter(({ kind }) => WORK.has(kind)).map(({ kind }) => [kind, since(kind)]));
 }
 
 /** A notice is grave, and so no work, if unserved partitions or failing requests are its effects. */
-const isWork = (notice) => WORK.has(notice.kind) && !isGrave(notice) && Date.now() - progress.at < STALL_MS;
+const isWork = (notice) => WORK.has(notice.kind) && !isGrave(notice) && Date.now() - progress.at.get(notice.kind) < STALL_MS;
 
 /** Returns the findings that no other one explains, each with its 'effects'. Every finding appears once. */
 function groupByCause(problems)
@@ -102,8 +123,8 @@ function drawNotice(item, notice)
 	     (line, effect) => write(line, effect.text));
 }
 
-/** The check may catch a partition in its hand-over. See takePartitions(). */
-const isHandOver = ({ kind, cause }) => kind === "unserved" && !cause && grid.partitions.length > 0 && !grid.partitions.some(isOut);
+/** The check may catch a partition in its hand-over, so a recent list of partitions overrules it. See takePartitions(). */
+const isHandOver = ({ kind, cause }) => kind === "unserved" && !cause && Date.now() - grid.at < SILENT_MS && !grid.partitions.some(isOut);
 
 function drawProblems(isSilent)
 {
