@@ -188,13 +188,18 @@ func (c *Client) run(ctx context.Context, wanted *call) {
 	c.lockHandle().run(ctx, wanted, others == 0)
 }
 
-// runAfterWaiting runs a call once there is room for its large values. The wait may take half of
-// the call's time, so that the other half is left for the transfer.
+// runAfterWaiting runs a call once there is room for its large values. The wait leaves half of the
+// call's time for the transfer, but at most a second, because a failover may have to free the room.
 func (c *Client) runAfterWaiting(ctx context.Context, wanted *call, bytes int64) {
 	// The library's own timeout would begin only after the wait.
 	limited, cancel := context.WithTimeout(ctx, c.cluster.options.Timeout)
 	defer cancel()
-	if cause := c.room.take(ctx, bytes, c.patienceOf(ctx)/2); cause != nil {
+	patience := c.patienceOf(ctx)
+	maxWait := patience / 2
+	if maxWait > time.Second {
+		maxWait = patience - time.Second
+	}
+	if cause := c.room.take(ctx, bytes, maxWait); cause != nil {
 		for i, op := range wanted.ops {
 			if wanted.results[i].Err == nil {
 				wanted.results[i].Err = notAdmitted(op.Kind.String(), op.Key, cause)

@@ -51,7 +51,7 @@ type Options struct {
 	MaxPending int
 
 	// MaxPendingBytes limits the client's copies of values over 2 KiB that it is writing. Further
-	// such writes wait for at most half of their time, and then fail with ErrBusy. One value may
+	// such writes wait, and fail with ErrBusy when they have little time left. One value may
 	// exceed the limit. The default is 16 MiB.
 	MaxPendingBytes int
 
@@ -78,7 +78,7 @@ type Login struct {
 	Lifetime time.Duration
 }
 
-// String leaves the secret out, so that a program may log its options.
+// String leaves the secret out, so that the package fmt never prints it. Encoders such as JSON's do.
 func (l Login) String() string {
 	type withoutMethods Login
 	if l.Secret != "" {

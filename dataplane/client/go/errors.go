@@ -62,6 +62,8 @@ type Error struct {
 	text  string
 	kind  error
 	cause error
+	// This is the part of an interrupted call's text that names a failed login or a stranger.
+	reason string
 }
 
 // Error says what has failed, and what can be done about it.
@@ -85,19 +87,26 @@ type BatchError struct {
 	Total    int // Total counts all operations of the batch.
 }
 
-// Error counts the failures, and quotes one. It prefers one whose outcome is unknown.
-func (e *BatchError) Error() string {
-	example := ""
+// example returns the first failure whose outcome is unknown, or else the first one, or nil.
+func (e *BatchError) example() (example *Error) {
 	for _, failure := range e.Failures {
-		isUnknown := failure.Is(ErrOutcomeUnknown)
-		if isUnknown || example == "" {
-			example = strings.TrimPrefix(failure.Error(), "godwit: ")
+		if failure.Is(ErrOutcomeUnknown) {
+			return failure
 		}
-		if isUnknown {
-			break
+		if example == nil {
+			example = failure
 		}
 	}
-	return fmt.Sprintf("godwit: %d of %d operations failed, such as %s", len(e.Failures), e.Total, example)
+	return example
+}
+
+// Error counts the failures, and quotes one. It prefers one whose outcome is unknown.
+func (e *BatchError) Error() string {
+	text := ""
+	if example := e.example(); example != nil {
+		text = strings.TrimPrefix(example.Error(), "godwit: ")
+	}
+	return fmt.Sprintf("godwit: %d of %d operations failed, such as %s", len(e.Failures), e.Total, text)
 }
 
 // Is reports whether one of the failures matches target.
@@ -110,9 +119,9 @@ func (e *BatchError) Is(target error) bool {
 	return false
 }
 
-// As gives the first failure to errors.As.
+// As gives errors.As the failure that Error quotes.
 func (e *BatchError) As(target any) bool {
-	return len(e.Failures) > 0 && errors.As(e.Failures[0], target)
+	return len(e.Failures) > 0 && errors.As(e.example(), target)
 }
 
 type status = C.enum_godwit_status
@@ -180,9 +189,9 @@ func asTimeout(err error) error {
 	case !isFailure || expired.cause != context.DeadlineExceeded:
 		return err
 	case expired.kind == ErrOutcomeUnknown:
-		return failure(expired.Op, expired.Key, C.GODWIT_UNKNOWN, "")
+		return failure(expired.Op, expired.Key, C.GODWIT_UNKNOWN, expired.reason)
 	}
-	return failure(expired.Op, expired.Key, C.GODWIT_TIMEOUT, "")
+	return failure(expired.Op, expired.Key, C.GODWIT_TIMEOUT, expired.reason)
 }
 
 func invalid(name, key, format string, arguments ...any) *Error {

@@ -272,7 +272,7 @@ func (h *handle) errorOf(op *Op, code status, cause error) error {
 		return failure(op.Kind.String(), op.Key, code, reason)
 	}
 	err := interrupted(op.Kind.String(), op.Key, cause, code == C.GODWIT_UNKNOWN)
-	err.text = join(err.text, reason)
+	err.text, err.reason = join(err.text, reason), reason
 	return err
 }
 

@@ -240,7 +240,7 @@ func TestTheWaitForRoomCountsAgainstTheTimeout(t *testing.T) {
 	cancellable, cancel := context.WithCancel(ctx)
 	first := start(func() error { return errorOf(c.Set(cancellable, "first", value, 0)) })
 	waitUntil(t, "the room is full", func() bool { return c.HeldBytes() > 0 })
-	time.AfterFunc(timeout*3/8, cancel)
+	time.AfterFunc(timeout/2, cancel)
 	begun := time.Now()
 	_, err := c.Set(ctx, "second", value, 0)
 	is(t, err, godwit.ErrUnavailable)
@@ -250,20 +250,28 @@ func TestTheWaitForRoomCountsAgainstTheTimeout(t *testing.T) {
 	is(t, <-first, context.Canceled)
 }
 
-// One attempt cannot receive all these values within the timeout.
+// The batch grows until it takes longer than one attempt may.
 func TestABatchOfLargeReadsOutlastsTheTimeout(t *testing.T) {
-	must(open(t, godwit.Options{}).Set(ctx, "large", make([]byte, 500_000), 0))
-	ops := make([]godwit.Op, 2000)
+	const size, timeout = 500_000, time.Second
+	must(open(t, godwit.Options{}).Set(ctx, "large", make([]byte, size), 0))
+	c := must(godwit.Open(ctx, server, &godwit.Options{Timeout: timeout}))
+	defer c.Close()
+	ops := make([]godwit.Op, 4096) // One part has this many.
 	for i := range ops {
 		ops[i] = godwit.Op{Kind: godwit.OpGet, Key: "large"}
 	}
-	c := must(godwit.Open(ctx, server, nil))
-	defer c.Close()
-	results, err := c.Batch(ctx, ops)
-	is(t, err, nil)
-	for _, result := range results {
-		equal(t, len(result.Value), 500_000)
+	for count := 256; count <= len(ops); count *= 2 {
+		begun := time.Now()
+		results, err := c.Batch(ctx, ops[:count])
+		is(t, err, nil)
+		for _, result := range results {
+			equal(t, len(result.Value), size)
+		}
+		if time.Since(begun) > timeout*5/4 {
+			return
+		}
 	}
+	t.Skip("this machine reads a whole part within the timeout")
 }
 
 func TestPingsOfASilentAddressDoNotHoldUpOthers(t *testing.T) {
