@@ -186,17 +186,20 @@ static void give_to_crowd(struct subject *subject, struct rte_mbuf *mbuf)
 	const uint32_t index = (uint32_t)(prng_next(&random) % CROWD_SIZE);
 	struct crowd_session *session = &subject->crowd[index];
 	uint8_t *datagram = rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD);
-	struct client_key key = { .counter = session->counter++ };
 	size_t size = mbuf->data_len - PACKET_HEADERS_SIZE;
 
 	wire_put_u32(datagram + WIRE_AT_SESSION_ID, session->id);
 	wire_put_u64(datagram + WIRE_AT_TOKEN, session->token);
 	wire_put_u32(datagram + WIRE_AT_SEQUENCE, ++session->sequence);
 	if (session->id & WIRE_SESSION_SEALED) {
-		key.key = seal_key_create(unit_cipher(), session->key);
-		size = client_key_seal(&key, unit_security(), datagram, size,
-				       wire_seal_stamp_of(subject->node.core->now_ms));
-		client_key_fini(&key, unit_security());
+		struct seal_key *key = seal_key_create(unit_cipher(), session->key);
+
+		size = wire_client_seal_wrap(datagram, size, WIRE_CLIENT_SEALER,
+					     wire_seal_stamp_of(subject->node.core->now_ms),
+					     session->counter++);
+		if (!key || !seal_encrypt_datagram(unit_cipher(), key, datagram, size))
+			bench_fail("cannot encrypt a request");
+		seal_key_destroy(key);
 	}
 	send_from(mbuf, index, size);
 }
