@@ -18,7 +18,7 @@ test_three_nodes_join_and_see_each_other() {
 	done
 	expect_match "nodes" "$(ctl b nodes --wide | sed -n 2p)" '^b +alive +10\.77\.0\.2:7700 .* 1 +100 +10\.88\.0\.2:7800 '
 	expect_equal "the release and the port of each node" "$(ctl b nodes --wide | awk 'NR > 1 { print $(NF - 1), $NF }' | uniq -c | xargs)" \
-		"3 $(cat VERSION) $(ctl b -o json status | python3 -c 'import json, sys; print(json.load(sys.stdin)["data"]["port"]["kind"])')"
+		"3 $(cat "$TOP/VERSION") $(ctl b -o json status | python3 -c 'import json, sys; print(json.load(sys.stdin)["data"]["port"]["kind"])')"
 	expect_match "status" "$(ctl b cluster status)" 'nodes +3 alive, 0 suspect, 0 dead'
 	for node in a b c; do
 		node_stop $node

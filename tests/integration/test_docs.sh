@@ -167,6 +167,8 @@ test_the_readme() {
 	ln -s "$GODWITCTL" "$WORK/godwitctl"
 	wait_until 10 grep -q redis:// "$WORK/playground.log"
 	PORT=$(sed -n 's,.*redis://.*:,,p' "$WORK/playground.log") run_page ../README.md
+	expect_equal "the README's program" "$(sed -n '/^```python$/,/^```$/{//!p}' "$TOP/README.md" |
+		GODWIT_LIBRARY=$BUILD/libgodwit.so PYTHONPATH=$TOP/dataplane/client/python in_net a python3 -B -)" "b'Ada' 1"
 	expect_equal "keys in the Redis that ran before" "$(in_net a redis-cli dbsize)" 0
 }
 

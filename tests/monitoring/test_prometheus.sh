@@ -3,6 +3,12 @@
 # The alert rules and the dashboard's queries, as Prometheus evaluates them.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/../integration/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$TOP/tests/integration/cluster_lib.sh"
+# shellcheck source=tests/integration/copies_lib.sh
+. "$TOP/tests/integration/copies_lib.sh"
+# shellcheck source=tests/integration/production_lib.sh
+. "$TOP/tests/integration/production_lib.sh"
 
 test_each_alert_fires_when_it_should() {
 	local cases=$TOP/tests/monitoring/alert_cases.yaml
@@ -24,6 +30,22 @@ for panel in json.load(sys.stdin)["panels"]:
         print(string.Template(target["expr"]).substitute(job="godwit", instance=".*", __rate_interval="1m"))' <"$TOP/scripts/monitoring/dashboard.json"
 }
 
+start_prometheus() {
+	ip netns exec "$(net_name a)" prometheus --config.file="$WORK/prometheus.yaml" --storage.tsdb.path="$WORK/series" \
+		--web.listen-address=127.0.0.1:9090 >"$WORK/prometheus.log" 2>&1 &
+	echo $! >>"$WORK/pids"
+}
+
+test_the_example_of_the_manual_scrapes_the_cluster_of_init() {
+	production_form
+	{
+		echo 'global: {scrape_interval: 1s}'
+		sed -n "/^    scrape_configs:/,/^$/ { s/^    //; s/10.0.0./10.77.0./g; s,/etc/prometheus,$WORK/secrets,; p; }" "$TOP/docs/reference/monitoring.md"
+	} >"$WORK/prometheus.yaml"
+	start_prometheus
+	wait_until 30 has_data 'count(godwit_survivable_failures) == 3'
+}
+
 test_each_panel_has_data_and_a_lost_link_raises_its_alert() {
 	local query
 	net_create a
@@ -35,9 +57,7 @@ test_each_panel_has_data_and_a_lost_link_raises_its_alert() {
 		rule_files: ["$TOP/scripts/monitoring/alerts.yaml"]
 		scrape_configs: [{job_name: godwit, static_configs: [{targets: ["127.0.0.1:7780"]}]}]
 	END
-	ip netns exec "$(net_name a)" prometheus --config.file="$WORK/prometheus.yaml" --storage.tsdb.path="$WORK/series" \
-		--web.listen-address=127.0.0.1:9090 >"$WORK/prometheus.log" 2>&1 &
-	echo $! >>"$WORK/pids"
+	start_prometheus
 	wait_until 30 has_data godwit_info
 	ctl a set greeting hello >/dev/null
 	ctl a get greeting >/dev/null
