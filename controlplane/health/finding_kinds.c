@@ -201,7 +201,7 @@ static const struct finding_kind {
 	  "has "
 	  "no free CPU.",
 	  "Add a node. If other members have time left, run `godwitctl rebalance --by load`." },
-	{ "secret_file_unusable", "advice",
+	{ "secret_file_unusable", "notice",
 	  "A changed file with secrets cannot be used, so its former content stays in force.",
 	  "Repair the file before the node's next start." },
 	{ "seed_no_member", "notice",

@@ -290,10 +290,11 @@ static enum snapshot_outcome wait_for_block(struct load *load, struct block *blo
 	if (load->options->is_evicting)
 		return SNAPSHOT_GOOD;
 	return fail(load, SNAPSHOT_NONE,
-		    "its items do not fit into %s: only %" PRIu64 " did, so raise that",
+		    "its items do not fit into %s: only %" PRIu64
+		    " did, so raise that. They took %" PRIu64 " MiB when they were saved",
 		    load->options->is_limited ? "node.memory_max, or storage.memory if that is set"
 					      : "storage.memory",
-		    load->loaded->items);
+		    load->loaded->items, (load->options->reader->head.memory >> 20) + 1);
 }
 
 static enum snapshot_outcome load_section(struct load *load, struct block *block)

@@ -101,6 +101,12 @@ test_every_port_serves_guests_inside_and_only_users_outside() {
 		grep -o 'is open[^"]* every host in users.guest_networks' | wc -l)" 7
 	expect_match "the check's advice" "$(ctl b cluster check --wide | tr -s '\n ' ' ')" 'advice .* is open.* every host in users.guest_networks'
 
+	cp "$WORK/secrets/users" "$WORK/users.good"
+	echo garbage >>"$WORK/secrets/users"
+	wait_until 10 eval 'ctl a cluster check | grep -q "would not start again"'
+	expect_equal "exit codes of the checks beside a bad file" "$(code_of ctl a cluster check) $(code_of ctl a cluster check --strict)" "0 1"
+	cp "$WORK/users.good" "$WORK/secrets/users"
+
 	echo 'all write none *' >>"$WORK/secrets/users"
 	wait_until 10 logged b 'uses a file that has changed kind=users'
 	expect_equal "ports for a stranger beside the proof none" "$(served_ports outside 10.77.0.2)" ''

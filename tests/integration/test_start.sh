@@ -301,11 +301,10 @@ test_the_same_cluster_goes_through_production_and_operations() {
 	wait_until 60 "$AT" admin 'godwitctl cluster check --strict' >"$WORK/output" 2>&1
 	server_create spare
 	cp "$secrets/ca.pem" "$WORK/both.pem"
-	cp "$secrets/web.secret" "$WORK/former.secret"
 	follow operations.md 'More memory|More workers|Back up|Restore|Change a password|Renew|Replace the CA'
 	expect_all_followed operations.md
-	expect_equal "a read with the new password" "$(as_admin --token-file secrets/web.secret get session:1)" ada
-	! as_admin --token-file "$WORK/former.secret" get session:1 >"$WORK/output" 2>&1 || fail "the former password still works"
+	expect_equal "a read with the new password" "$(as_admin --token-file secrets/web-new.secret get session:1)" ada
+	! as_admin --token-file secrets/web.secret get session:1 >"$WORK/output" 2>&1 || fail "the former password still works"
 	expect_match "the raised memory" "$("$AT" admin 'godwitctl status')" 'of 400.0 MiB for items'
 	expect_match "the added worker" "$("$AT" admin 'godwitctl nodes --wide')" $'\na +alive .* 2 +100 +10.0.0.1:7800 '
 	expect_equal "exit code with the old authority" "$(code_of "$AT" admin "godwitctl --ca-file $WORK/both.pem health")" 3

@@ -177,8 +177,9 @@ static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detaile
 		json_array_foreach(json_value_at(node, "findings"), k, finding)
 		{
 			const char *kind = json_text_at(finding, "kind");
+			const bool prevents_start = strcmp(kind, "secret_file_unusable") == 0;
 
-			if (json_is_true_at(finding, "is_problem"))
+			if (json_is_true_at(finding, "is_problem") || (is_strict && prevents_start))
 				advise(json_object_get(cluster, "problems"), node, kind,
 				       json_text_at(finding, "text"));
 			else if (is_detailed || strncmp(kind, "port_", strlen("port_")) != 0)

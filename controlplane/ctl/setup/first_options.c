@@ -36,8 +36,8 @@ static enum ctl_exit take_networks(struct ctl *ctl, struct options *options, int
 	while ((text = command_take_option(argc, argv, flag))) {
 		if (!append(ctl, options, key, text) || !option_networks_are_limited(networks))
 			return command_usage(ctl,
-					     "%s '%s': name only the network of your clients, "
-					     "such as 10.0.0.0/24",
+					     "%s '%s': expected a network such as 10.0.0.0/24, "
+					     "which has only your clients",
 					     flag, text);
 	}
 	return CTL_OK;
