@@ -177,7 +177,7 @@ test_the_check_names_certificates_that_clients_refuse() {
 }
 
 test_the_page_makes_the_changes_of_the_tests() {
-	expect_equal "the page's sed" "$(grep -oP "sudo sed -i '\K[^']*" "$TOP/docs/production.md")" "$PRODUCTION_CHANGES"
+	expect_equal "the page's sed" "$(grep -oP "admin. sed -i '\K[^']*" "$TOP/docs/production.md")" "$PRODUCTION_CHANGES"
 }
 
 run_tests

@@ -93,7 +93,7 @@ static void secrets_that_need_the_operator_are_named(void)
 	CU_ASSERT(says(&facts, "expires at 1970-02-01 00:00 UTC") && !says(&facts, "is_problem"));
 	facts.now_s = 32 * DAY_S;
 	facts.problems[2] = "users.file: \xff";
-	CU_ASSERT(says(&facts, "has expired") && says(&facts, "stays in force: users.file"));
+	CU_ASSERT(says(&facts, "has expired") && says(&facts, "not start again: users.file"));
 	CU_ASSERT(says(&facts, "is_problem"));
 }
 
