@@ -207,13 +207,18 @@ def work(browser: Browser, godwitctl: str) -> None:
     wait_for_text(browser, "#failures dd", "^0 so far$")
 
 
-def stalled_work(browser: Browser) -> None:
-    """Partitions wait for their turn, and none moves. After a minute that is a problem."""
+def expect_work_to_become_a_problem(browser: Browser, script: str) -> None:
+    """The page first shows a rebalance as work. 'script' then lets more than a minute of the page's time pass."""
     browser.open(PLAYED)
     wait_for_text(browser, "#verdict.work", "rebalancing")
-    browser.run("window.realNow = Date.now, Date.now = () => realNow() + 61000, 0")
+    browser.run(script)
     wait_for_text(browser, "#verdict.warn", "^! 1 problem")
     wait_for_text(browser, "#problems-title", "What needs attention")
+
+
+def stalled_work(browser: Browser) -> None:
+    """Partitions wait for their turn, and none moves. After a minute that is a problem."""
+    expect_work_to_become_a_problem(browser, "window.realNow = Date.now, Date.now = () => realNow() + 61000, 0")
 
 
 # The only migration copies a part of its partition, fails, and begins again. Each answer takes 10 s of the page's time.
@@ -230,10 +235,7 @@ fetch = async (path, how) => {
 
 def failing_work(browser: Browser) -> None:
     """A migration that fails again and again makes no progress."""
-    browser.open(PLAYED)
-    wait_for_text(browser, "#verdict.work", "rebalancing")
-    browser.run(RETRY)
-    wait_for_text(browser, "#verdict.warn", "^! 1 problem")
+    expect_work_to_become_a_problem(browser, RETRY)
 
 
 def unserved_without_a_list(browser: Browser) -> None:
