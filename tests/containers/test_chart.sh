@@ -146,6 +146,17 @@ test_only_metrics_without_users_admit_guests() {
 	expect_refusal users.enabled=true,options.users.guests=on 'remove that option'
 }
 
+# A copy of the chart reads the users of existingSecret from a file instead of the cluster. They lack the comment that admits guests.
+test_the_chart_knows_when_guests_need_no_comment() {
+	local values=existingSecret=own,metrics.enabled=true,options.users.guests=on
+	cp -r "$CHART" "$WORK/chart"
+	sed -i 's/lookup "v1" "Secret" .* | b64dec -}}$/.Files.Get "users" -}}/' "$WORK/chart/templates/_release.tpl"
+	echo "prometheus read sha256:00 *" >"$WORK/chart/users"
+	expect_match "warnings" "$(CHART=$WORK/chart render --set "$values" | grep '^# WARNING')" 'existingSecret demands a login'
+	CHART=$WORK/chart render --set "$values,options.users.guests_comment=ignored" >"$WORK/rendered"
+	expect_equal "warnings about the users if the comment is ignored" "$(grep -c 'WARNING.*key .users.' "$WORK/rendered")" 0
+}
+
 test_an_immutable_secret_is_ready_for_metrics() {
 	render >"$WORK/rendered"
 	expect_equal "keys" "$(rendered Secret/godwit '" ".join(it["data"])')" "admin.secret prometheus.secret users"
