@@ -15,6 +15,9 @@
 #include "storage/memory/slot_space.h"
 #include "storage/base/version.h"
 
+/* A scan for one table's entries prefetches the chunk that begins so many slots later. */
+#define SLOTS_AHEAD (4 * SLOT_CHUNK_SLOTS)
+
 struct partition *partition_create(uint32_t number, uint32_t index, struct slot_space *space,
 				   const struct index_tables *tables)
 {
@@ -600,6 +603,20 @@ uint32_t partition_scan_next_expired(const struct partition *partition, struct p
 	return collect(partition, scan, now_ms, slot_max, items, item_max);
 }
 
+/* The chunks of a partition are scattered, so the processor cannot guess which one a scan reads next. */
+static void prefetch_chunk_ahead(const struct partition *partition,
+				 const struct partition_scan *scan, uint32_t slot)
+{
+	const uint32_t *words;
+
+	if (slot % SLOT_CHUNK_SLOTS != 0 || scan->end - slot <= SLOTS_AHEAD)
+		return;
+	words = partition_slot_at(partition, slot + SLOTS_AHEAD);
+	for (uint32_t i = 0; i < SLOT_CHUNK_SLOTS; i += RTE_CACHE_LINE_SIZE / sizeof(*words))
+		__builtin_prefetch(&words[i]);
+	__builtin_prefetch(&words[SLOT_CHUNK_SLOTS - 1]);
+}
+
 /* A slot's word tells the table, so the other items are not touched. */
 uint32_t partition_scan_next_in_table(const struct partition *partition,
 				      struct partition_scan *scan, uint32_t name, uint32_t slot_max,
@@ -615,6 +632,7 @@ uint32_t partition_scan_next_in_table(const struct partition *partition,
 		const uint32_t *word = partition_slot_at(partition, slot);
 		const uint32_t chunk_end = MIN((slot | (SLOT_CHUNK_SLOTS - 1)) + 1, end);
 
+		prefetch_chunk_ahead(partition, scan, slot);
 		for (; slot < chunk_end && count < item_max; slot++, word++) {
 			found[count] = *word;
 			count += (*word & mask) == wanted;
