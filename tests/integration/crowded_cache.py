@@ -70,10 +70,12 @@ def burst(folder: str, host: str, count: str, value_size: str, gets: str) -> Non
 
 def hog(mib: str, mib_per_s: str) -> None:
     kept = []
-    start = time.monotonic()
+    due = time.monotonic()
     while len(kept) < int(mib):
         kept.append(b"h" * (1 << 20))
-        time.sleep(max(0, start + len(kept) / int(mib_per_s) - time.monotonic()))
+        # After a pause it does not catch up, because it would then grow many times faster than the given rate.
+        due = max(due + 1 / int(mib_per_s), time.monotonic())
+        time.sleep(max(0, due - time.monotonic()))
     print("taken", flush=True)
     signal.pause()
 

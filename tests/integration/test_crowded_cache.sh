@@ -146,6 +146,7 @@ test_a_cache_survives_clients_that_leave_one_reply_unread() {
 # The node asks the owners of its replicas in its answers to their heartbeats.
 test_owners_evict_for_a_backup_while_nobody_writes() {
 	local node
+	prefer_this_case
 	caches_prepare 256 --set data.workers=1
 	for node in a b c; do
 		cache_launch $node
@@ -159,6 +160,7 @@ test_owners_evict_for_a_backup_while_nobody_writes() {
 }
 
 test_an_idle_cache_gives_way_to_another_process() {
+	prefer_this_case
 	lone_cache 256 1
 	fill 220 4000 a
 	sleep 1 # Its threads go to rest.
@@ -168,6 +170,7 @@ test_an_idle_cache_gives_way_to_another_process() {
 }
 
 test_a_cache_serves_new_clients_beside_a_process_that_fills_its_group() {
+	prefer_this_case
 	lone_cache 256 1
 	hog $((228 - $(cat "$WORK/peak")))
 	wait_until 20 logged a 'stays short.*move other processes'
