@@ -15,6 +15,15 @@ test_the_fence_has_no_way_out_and_no_setting_to_change() {
 	expect_equal "exit code" "$(code_of "$FENCE" sh -c 'exit 7')" 7
 }
 
+test_a_folder_that_the_fence_hides_is_explained() {
+	local folder code
+	folder=$(mktemp -d /var/tmp/godwit-hidden-XXXXXX)
+	code=$(cd "$folder" && code_of "$FENCE" true)
+	rmdir "$folder"
+	expect_equal "exit code" "$code" 1
+	expect_match "message" "$(cat "$WORK/output")" 'move the checkout'
+}
+
 has_started() {
 	compgen -G "$WORK/godwit-fence-*/started" >/dev/null
 }
