@@ -253,6 +253,31 @@ static void a_store_is_not_full_of_sparse_slabs(void)
 	unit_node_destroy(&node);
 }
 
+/* Jobs whose keys come and go make compaction leave their size alone for a while. */
+static void a_store_compacts_a_size_that_has_swelled_and_shrunk(void)
+{
+	const uint64_t count = 100000, swell = 24000;
+	const struct keys small = { .tag = NO_TAG, .value_size = 8 };
+	struct keys passing = small;
+	struct item_pool_stats pool;
+
+	start_node(1, false);
+	for (uint64_t i = 0; i < count; i++)
+		CU_ASSERT(put(&small, i));
+	for (passing.job = 2; passing.job < 40; passing.job++) {
+		for (uint64_t i = 0; i < swell; i++)
+			CU_ASSERT(put(&passing, i));
+		for (uint64_t i = 0; i < swell; i++)
+			CU_ASSERT(i % LASTING_ONE_IN == 0 || delete_key(&passing, i));
+	}
+	for (uint64_t i = 0; i < count; i++)
+		CU_ASSERT(i % LASTING_ONE_IN == 0 || delete_key(&small, i));
+	fill(&(struct keys){ .job = 1, .tag = NO_TAG, .value_size = 1000 });
+	item_pool_stats(node.cores[0]->shard->pool, &pool);
+	CU_ASSERT(pool.bytes_in_blocks - pool.bytes_allocated < limit_bytes() / 20);
+	unit_node_destroy(&node);
+}
+
 /* ---- caches ---- */
 
 /* Reads by about Zipf 0.8 from four times the keys that fit, and stores what it misses. Returns
@@ -355,6 +380,7 @@ int main(void)
 		UNIT_TEST(the_slots_of_one_tag_serve_the_next),
 		UNIT_TEST(a_store_is_not_full_of_flushed_entries),
 		UNIT_TEST(a_store_is_not_full_of_sparse_slabs),
+		UNIT_TEST(a_store_compacts_a_size_that_has_swelled_and_shrunk),
 		UNIT_TEST(a_cache_forgets_its_small_items),
 		UNIT_TEST(a_cache_forgets_its_large_items),
 		UNIT_TEST(a_cache_makes_room_for_the_tables_of_its_smallest_items),
