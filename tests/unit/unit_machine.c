@@ -96,6 +96,19 @@ bool unit_skip_without_ipv6(void)
 	return skip_on_error(try_socket(AF_INET6, SOCK_DGRAM), "open an IPv6 socket");
 }
 
+/* qemu-user passes on only the first number of the kernel's answer. */
+bool unit_skip_without_socket_meminfo(void)
+{
+	const int fd = socket(AF_UNIX, SOCK_STREAM, 0);
+	uint32_t sizes[2];
+	socklen_t size = sizeof(sizes);
+	const bool is_whole =
+		getsockopt(fd, SOL_SOCKET, SO_MEMINFO, sizes, &size) == 0 && size == sizeof(sizes);
+
+	close(fd);
+	return skip_on_error(is_whole ? 0 : ENOPROTOOPT, "read a socket's memory");
+}
+
 bool unit_skip_without_ptrace(void)
 {
 	const pid_t child = fork();

@@ -29,6 +29,7 @@ bool unit_can_open_packet_socket(void);
 bool unit_skip_without_tap(void);
 bool unit_skip_without_ipv6(void);
 bool unit_skip_without_ptrace(void);
+bool unit_skip_without_socket_meminfo(void);
 /* The ability is to give a file to this group. */
 bool unit_skip_without_group(gid_t group);
 

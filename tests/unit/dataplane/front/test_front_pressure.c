@@ -4,6 +4,7 @@
 
 #include "tests/unit/dataplane/front/front_clients.h"
 #include "tests/unit/gauge_files.h"
+#include "tests/unit/unit_machine.h"
 
 #define AMPLE_MIB 10u
 #define SHORT_MIB 95u
@@ -117,6 +118,8 @@ static void a_lasting_shortage_closes_stalled_clients_only(void)
 
 static void beyond_the_limit_as_many_are_closed_as_are_needed(void)
 {
+	if (unit_skip_without_socket_meminfo())
+		return;
 	open_gauged_front();
 	crowd(&resp_dialect, 30, "GET page\r\n", 3);
 	take_turns(100);
@@ -132,6 +135,8 @@ static void a_client_that_leaves_one_reply_unread_is_reset(void)
 	struct linger linger = { 0 };
 	int client, copy;
 
+	if (unit_skip_without_socket_meminfo())
+		return;
 	open_gauged_front();
 	client = connect_saying(&resp_dialect, "", 0);
 	copy = dup(front->open.oldest->fd);
