@@ -66,7 +66,7 @@ redis() {
 
 # The host with the items is the last of init's list, and starts last.
 test_all_kinds_of_items_reach_the_cluster() {
-	local version n
+	local version n ttl start=$SECONDS
 	prepare
 	single_fill c
 	single_start c
@@ -88,7 +88,9 @@ test_all_kinds_of_items_reach_the_cluster() {
 	for n in {1..40}; do
 		item a get "{tag}$n" --raw | cmp - "$WORK/large-$n" || fail "the large value $n differs"
 	done
-	expect_match "TTL" "$(redis a ttl brief)" '^4[89][0-9][0-9]$'
+	ttl=$(redis a ttl brief)
+	expect_at_most "TTL" "$ttl" 4999
+	expect_at_most "seconds that the TTL has lost" $((5000 - ttl)) $((SECONDS - start + 1))
 	expect_equal "hash" "$(redis b hget hash field)" value
 	expect_equal "long key" "$(redis a get "$LONG_KEY")" long
 	expect_equal "another database" "$(redis b -n 3 get other)" third
