@@ -138,8 +138,9 @@ has_announced_items() {
 crowded_items() {
 	ctl a -o json partitions | python3 -c '
 import binascii, json, sys
-held = [row["partition"] for row in json.load(sys.stdin)["partitions"] if "a" in [row["owner"], *row["backups"]]]
-tags = {binascii.crc_hqx(b"%d" % tag, 0) % 16384 // 256: tag for tag in range(2000)}
+rows = json.load(sys.stdin)["partitions"]
+held = [row["partition"] for row in rows if "a" in [row["owner"], *row["backups"]]]
+tags = {binascii.crc_hqx(b"%d" % tag, 0) % 16384 * len(rows) // 16384: tag for tag in range(20000)}
 for i in range(int(sys.argv[1])):
     print(json.dumps({"key": "{%d}%d" % (tags[held[i % len(held)]], i), "value": "v" * 4000}))' "$1"
 }
