@@ -76,7 +76,7 @@ test_a_member_in_a_small_container_survives_tiny_items() {
 		--set cluster.listen=127.0.0.1:7800 --set cluster.insecure_bus=on --set cluster.copies=2) >"$(node_log a)" 2>&1 &
 	echo $! | tee "$WORK/a.pid" >>"$WORK/pids"
 	wait_until $READY_S_MAX node_is_ready a
-	expect_match "log" "$(cat "$(node_log a)")" 'limit_mib=243 .* migration_jobs=1'
+	expect_match "log" "$(cat "$(node_log a)")" 'limit_mib=243 .* migration_jobs=4'
 	sed -n 's/.* ready .*\(memory_mib=[0-9]*\).*/# \1/p' "$(node_log a)"
 	ctl a cluster create >/dev/null
 	wait_until 30 ctl a health --ready >/dev/null 2>&1
