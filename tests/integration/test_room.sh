@@ -103,6 +103,8 @@ form_too_full_for_a_stop() {
 	wait_until 40 holds_evenly
 	wait_until 30 load 17k
 	wait_until 20 says 'no room to replace its copies' cluster check
+	# The node that stops decides by what gossip has told it of the others' memory.
+	wait_until 20 says 'no room to replace its copies' --admin 127.0.0.3 cluster check
 }
 
 test_a_node_whose_copies_do_not_fit_is_awaited() {
