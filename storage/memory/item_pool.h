@@ -102,8 +102,8 @@ void item_pool_want_slabs(struct item_pool *pool, uint32_t count);
 /* Whether fewer are free than are wanted, or a debt waits for the slab that is being emptied. */
 bool item_pool_is_pressed(const struct item_pool *pool);
 
-/* While this is set, resting classes are compacted like the others. */
-void item_pool_ignore_rests(struct item_pool *pool, bool is_ignoring);
+/* A class with more bytes in free blocks than this is compacted although it rests. A new pool has no such limit. */
+void item_pool_limit_rests(struct item_pool *pool, uint64_t bytes);
 
 /* Whether compaction is emptying a slab, or is about to begin with one. */
 bool item_pool_will_free_slab(struct item_pool *pool);
