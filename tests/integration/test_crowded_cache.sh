@@ -38,6 +38,8 @@ groups_create() {
 # caches_prepare LIMIT-MIB [ARGUMENT...]: prepares the hosts a to d. The arguments are for their nodes.
 caches_prepare() {
 	skip_when_sanitized
+	# A cache has to evict as fast as its group fills, and its writes wait only tcp.wait_ms for a replica.
+	prefer_this_case
 	LIMIT_MIB=$1 PRODUCTION_MODE=cache PRODUCTION_CHANGES='/^  memory: /d' PRODUCTION_HOSTS=(a b c d)
 	PRODUCTION_OPTIONS=(--set node.memory_max=auto --set storage.huge_pages=off)
 	groups_create "${PRODUCTION_HOSTS[@]}"
@@ -146,7 +148,6 @@ test_a_cache_survives_clients_that_leave_one_reply_unread() {
 # The node asks the owners of its replicas in its answers to their heartbeats.
 test_owners_evict_for_a_backup_while_nobody_writes() {
 	local node
-	prefer_this_case
 	caches_prepare 256 --set data.workers=1
 	for node in a b c; do
 		cache_launch $node
@@ -160,7 +161,6 @@ test_owners_evict_for_a_backup_while_nobody_writes() {
 }
 
 test_an_idle_cache_gives_way_to_another_process() {
-	prefer_this_case
 	lone_cache 256 1
 	fill 220 4000 a
 	sleep 1 # Its threads go to rest.
@@ -170,7 +170,6 @@ test_an_idle_cache_gives_way_to_another_process() {
 }
 
 test_a_cache_serves_new_clients_beside_a_process_that_fills_its_group() {
-	prefer_this_case
 	lone_cache 256 1
 	hog $((228 - $(cat "$WORK/peak")))
 	wait_until 20 logged a 'stays short.*move other processes'
