@@ -57,6 +57,8 @@ test_the_control_thread_waits_for_no_disk() {
 # The rate stands in for a large node. The time would suffice for the partitions that c owns, but not for its replicas too.
 test_a_stop_that_runs_out_of_time_is_foreseen_and_stalls_nobody() {
 	form --set cluster.handover_ms=4000 --set migration.rate=300K
+	# The rate delays only a copy's later batches, so each partition needs more than one.
+	generate --load 100k --value-size 1000 --repeat-after 20ms --timeout 10s --duration 0 >"$WORK/output" 2>&1
 	wait_until 10 eval 'ctl a cluster check --strict | grep -q "a stop of c would end"'
 	ctl a cluster check >"$WORK/output" || fail "the plain check fails too"
 	LOAD_RATE=500 checked_load_start 100
