@@ -12,19 +12,27 @@ form_limited() {
 	limit_links "$1"
 }
 
+# holds_items NODE COUNT: unlike a list of the partitions, this makes the node ask nobody over its link.
+holds_items() {
+	[ "$(api "$1" GET /metrics | awk '/^godwit_items[{ ]/ { sum += $2 } END { print sum + 0 }')" -ge "$2" ] || { sleep 0.3 && false; }
+}
+
 # expect_each_byte_once RATE ITEM-COUNT: all that the links carry counts as sent, with the headers of records and packets.
 expect_each_byte_once() {
 	local missing sent began
 	form_limited "$@"
 	missing=$(data_bytes c) began=$SECONDS
 	node_kill c
+	wait_until 120 holds_items a "$2"
+	wait_until 60 holds_items b "$2"
 	wait_until 60 has_replaced_c
 	sent=$(link_bytes)
 	echo "# $1: $((missing >> 20)) MiB were missing, and $((sent * 100 / missing)) % of that were sent in $((SECONDS - began)) s"
 	[ "$sent" -gt "$missing" ] && [ $((sent * 100)) -le $((missing * 115)) ] || fail "$sent bytes were sent for $missing"
 }
 
-test_new_copies_at_10_mbit() { expect_each_byte_once 10mbit 60000; }
+# Each new replica also costs a Raft commit, which weighs too much in partitions below 500 KB.
+test_new_copies_at_10_mbit() { expect_each_byte_once 10mbit 150000; }
 test_new_copies_at_100_mbit() { expect_each_byte_once 100mbit 150000; }
 test_new_copies_at_1_gbit() { expect_each_byte_once 1gbit 180000; }
 
