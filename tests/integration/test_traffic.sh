@@ -23,7 +23,7 @@ expect_each_byte_once() {
 	form_limited "$@"
 	missing=$(data_bytes c) began=$SECONDS
 	node_kill c
-	wait_until 120 holds_items a "$2"
+	wait_until 60 holds_items a "$2"
 	wait_until 60 holds_items b "$2"
 	wait_until 60 has_replaced_c
 	sent=$(link_bytes)
@@ -31,8 +31,7 @@ expect_each_byte_once() {
 	[ "$sent" -gt "$missing" ] && [ $((sent * 100)) -le $((missing * 115)) ] || fail "$sent bytes were sent for $missing"
 }
 
-# Each new replica also costs a Raft commit, which weighs too much in partitions below 500 KB.
-test_new_copies_at_10_mbit() { expect_each_byte_once 10mbit 150000; }
+test_new_copies_at_10_mbit() { expect_each_byte_once 10mbit 60000; }
 test_new_copies_at_100_mbit() { expect_each_byte_once 100mbit 150000; }
 test_new_copies_at_1_gbit() { expect_each_byte_once 1gbit 180000; }
 
