@@ -45,12 +45,19 @@ static uint64_t expected_us_of(const struct client_overload *overload,
 	return usual_us + (usual_us - trip->shortest_us) * (CROWD_DELAYS / overload->limit);
 }
 
-static void adjust_limit(struct client_overload *overload, struct client_round_trip *trip,
-			 const struct client_served *reply)
+static uint64_t delay_us_max_of(const struct client_overload *overload,
+				const struct client_sample *sample)
 {
-	const uint64_t patience_us = MAX(overload->timeout_us - reply->early_us,
+	const uint64_t patience_us = MAX(overload->timeout_us - sample->early_us,
 					 MIN(overload->timeout_us, PATIENCE_US_MIN));
-	const uint64_t delay_us_max = patience_us / DELAY_SHARE << reply->has_write;
+
+	return patience_us / DELAY_SHARE << sample->has_write;
+}
+
+static void adjust_limit(struct client_overload *overload, struct client_round_trip *trip,
+			 const struct client_sample *reply)
+{
+	const uint64_t delay_us_max = delay_us_max_of(overload, reply);
 	const uint64_t due_us = reply->first_sent_us + trip->base_us;
 	const uint64_t delay_us = MAX(reply->missing_us, due_us) - due_us;
 
@@ -70,7 +77,7 @@ static void adjust_limit(struct client_overload *overload, struct client_round_t
 		trip->base_us += delay_us / BASE_SHARE;
 }
 
-void client_overload_end_round(struct client_overload *overload, const struct client_served *reply)
+void client_overload_end_round(struct client_overload *overload, const struct client_sample *reply)
 {
 	struct client_round_trip *trip = reply->has_write ? &overload->writes : &overload->reads;
 	const struct client_round_trip *other =
@@ -87,13 +94,26 @@ void client_overload_end_round(struct client_overload *overload, const struct cl
 void client_overload_on_refused(struct client_overload *overload, uint64_t sent_us, uint64_t now_us,
 				uint32_t outstanding)
 {
-	if (outstanding < overload->limit || sent_us < overload->refused_us)
+	if (outstanding < overload->limit || sent_us < overload->backed_off_us)
 		return;
-	overload->refused_us = now_us;
+	overload->backed_off_us = now_us;
 	if (overload->limit > 1)
 		halve(overload, outstanding);
 	else if (overload->doublings < DOUBLINGS_MAX)
 		overload->doublings++;
+}
+
+/* While other requests are served, their samples decide. A few callers that wait for less than a
+ * round trip then do not slow down the others.
+ */
+void client_overload_on_given_up(struct client_overload *overload,
+				 const struct client_sample *request)
+{
+	if (request->first_sent_us < MAX(overload->served_us, overload->backed_off_us) ||
+	    request->missing_us <= request->first_sent_us + delay_us_max_of(overload, request))
+		return;
+	overload->backed_off_us = request->now_us;
+	halve(overload, overload->limit);
 }
 
 uint64_t client_overload_pause_us(const struct client_overload *overload, uint64_t pause_us,

@@ -16,7 +16,8 @@
  * all of this counts its shorter time in place of the time-out.
  *
  * Many handles together could still build a long queue at the node, where nothing can be taken
- * back. So each session also limits its unanswered requests, by the node's delay and its refusals.
+ * back. So each session also limits its unanswered requests, by the node's delay, by its
+ * refusals, and by requests that are given up.
  */
 #ifndef DATAPLANE_CLIENT_CLIENT_OVERLOAD_H
 #define DATAPLANE_CLIENT_CLIENT_OVERLOAD_H
@@ -105,8 +106,10 @@ struct client_overload {
 	uint64_t expected_us;
 	/* After slow writes, the limit does not grow before this time. */
 	uint64_t held_until_us;
-	/* The last refusal that counted came at this time. */
-	uint64_t refused_us;
+	/* The session last backed off for a refused or a given-up request at this time. */
+	uint64_t backed_off_us;
+	/* The last reply that was no refusal came at this time. */
+	uint64_t served_us;
 	/* This many requests may be unanswered, including those that the node has put off. */
 	uint32_t limit;
 	uint32_t limit_max;
@@ -117,8 +120,8 @@ struct client_overload {
 void client_overload_init(struct client_overload *overload, uint64_t timeout_us,
 			  uint32_t in_flight_max);
 
-/* This describes a reply that was no refusal. */
-struct client_served {
+/* This describes a request that has been served, or that its callers have given up. */
+struct client_sample {
 	bool has_write;
 	/* This counts the session's unanswered requests, including this one. */
 	uint32_t outstanding;
@@ -133,15 +136,16 @@ struct client_served {
 };
 
 /* Adjusts the limit to a new sample. Only client_overload_on_served() calls it. */
-void client_overload_end_round(struct client_overload *overload, const struct client_served *reply);
+void client_overload_end_round(struct client_overload *overload, const struct client_sample *reply);
 
 /* Measures the round trip by a reply, and adjusts the limit once in each round. */
 static inline void client_overload_on_served(struct client_overload *overload,
-					     const struct client_served *reply)
+					     const struct client_sample *reply)
 {
 	struct client_round_trip *trip = reply->has_write ? &overload->writes : &overload->reads;
 
 	overload->doublings = 0;
+	overload->served_us = reply->now_us;
 	if (client_duration_note(&trip->duration, reply->first_sent_us, reply->now_us))
 		client_overload_end_round(overload, reply);
 }
@@ -151,6 +155,13 @@ static inline void client_overload_on_served(struct client_overload *overload,
  */
 void client_overload_on_refused(struct client_overload *overload, uint64_t sent_us, uint64_t now_us,
 				uint32_t outstanding);
+
+/* Backs off because the last caller of an unanswered request has given up. Such a request frees its
+ * place although it may still be queued, and its reply will be no sample. A queue that is longer
+ * than the callers wait would therefore never shrink.
+ */
+void client_overload_on_given_up(struct client_overload *overload,
+				 const struct client_sample *request);
 
 /* Lengthens 'pause_us' after repeated refusals, but to no more than half of the time that is left.
  */

@@ -29,6 +29,17 @@ static inline uint32_t sent_size_of(const struct client_request *request, uint32
 	       (is_limited(request, i) ? WIRE_GET_PART_SIZE : 0);
 }
 
+static inline struct client_sample sample_of(const struct godwit *client,
+					     const struct client_request *request)
+{
+	return (struct client_sample){ .has_write = request->has_write,
+				       .outstanding = request->session->outstanding,
+				       .first_sent_us = request->first_sent_us,
+				       .early_us = request->early_us,
+				       .missing_us = client->drained_us,
+				       .now_us = client->now_us };
+}
+
 /* ---- client_request.c ---- */
 
 /* Counts the request against the budget of socket buffers, which it or its reply will occupy. The

@@ -385,12 +385,7 @@ static void note_load(const struct godwit *client, const struct client_request *
 		      const struct wire_reply_op *replies, uint8_t op_count)
 {
 	struct client_session *session = request->session;
-	const struct client_served served = { .has_write = request->has_write,
-					      .outstanding = session->outstanding,
-					      .first_sent_us = request->first_sent_us,
-					      .early_us = request->early_us,
-					      .missing_us = client->drained_us,
-					      .now_us = client->now_us };
+	const struct client_sample served = sample_of(client, request);
 
 	for (uint32_t i = 0; i < op_count; i++) {
 		if (replies[i].status != WIRE_RETRY) {

@@ -197,15 +197,13 @@ static void an_overload_under_a_short_time_out_costs_only_the_excess(void)
 	end();
 }
 
-/* The time-out is 8 s, but each write is cancelled after 100 ms. The node serves 500 in a second, and gets four times as many. */
-static void an_overload_of_callers_that_cancel_early_costs_only_the_excess(void)
+/* Submits 2,000 writes in each of four seconds, and cancels each after 100 ms. Only the last two seconds count. */
+static void offer_and_cancel(void)
 {
 	const uint64_t gap_us = 500, waiting_max = 100 * MS / gap_us;
-	struct godwit_operation set;
+	const struct godwit_operation set = operation_of(GODWIT_OP_SET);
 	struct godwit_completion done;
 
-	begin(8000, 2 * MS, 0);
-	set = operation_of(GODWIT_OP_SET);
 	godwit_set_patience(scene.fake->client, 100);
 	for (uint64_t tag = waiting_max; tag < waiting_max + 4 * SECOND / gap_us; tag++) {
 		const uint64_t until_us = scene.fake->now_us + gap_us, oldest = tag - waiting_max;
@@ -220,9 +218,54 @@ static void an_overload_of_callers_that_cancel_early_costs_only_the_excess(void)
 			client_wait(scene.fake->client, until_us);
 		}
 	}
+}
+
+/* The time-out is 8 s. The node serves 500 writes in a second, and gets four times as many. */
+static void an_overload_of_callers_that_cancel_early_costs_only_the_excess(void)
+{
+	begin(8000, 2 * MS, 0);
+	offer_and_cancel();
 	CU_ASSERT(scene.good >= 2 * 500 * 95 / 100);
 	CU_ASSERT_EQUAL(scene.unknown, 0);
 	fake_server_destroy(scene.fake);
+}
+
+/* Other clients leave a queue at the node once. The writes end by their time-out of 100 ms, or are cancelled before one of 8 s. */
+static void a_queue_that_outlasts_the_callers_drains(void)
+{
+	for (uint32_t timeout_ms = 100; timeout_ms <= 8000; timeout_ms *= 80) {
+		for (uint64_t service_ms = 2; service_ms <= 10; service_ms += 4) {
+			for (uint64_t queue_ms = 0; queue_ms <= 400; queue_ms += 80) {
+				begin(timeout_ms, service_ms * MS, 0);
+				scene.busy_until_us = scene.fake->now_us + queue_ms * MS;
+				offer_and_cancel();
+				CU_ASSERT(scene.good >= 2000 / service_ms * 95 / 100);
+				CU_ASSERT_EQUAL(scene.unknown, 0);
+				fake_server_destroy(scene.fake);
+			}
+		}
+	}
+}
+
+/* The round trip takes 50 ms. One caller gives up each write after 20 ms, while the others wait. */
+static void a_hasty_caller_does_not_lower_the_limit_of_the_others(void)
+{
+	begin(1000, 0, 50 * MS);
+	offer(5 * MS, 100 * MS);
+	for (uint64_t tag = 0; tag < 20; tag++) {
+		const struct godwit_operation set = operation_of(GODWIT_OP_SET);
+		struct godwit_completion done;
+
+		godwit_set_patience(scene.fake->client, 20);
+		CU_ASSERT_EQUAL_FATAL(godwit_enqueue(scene.fake->client, &set, 1, tag, NULL), 1);
+		godwit_set_patience(scene.fake->client, 0);
+		offer(5 * MS, 20 * MS);
+		godwit_cancel_tags(scene.fake->client, &tag, 1);
+		CU_ASSERT_EQUAL(godwit_collect(scene.fake->client, &done, 1), 1);
+		CU_ASSERT_EQUAL(done.result.status, GODWIT_UNKNOWN);
+		CU_ASSERT_EQUAL(session()->overload.limit, 64);
+	}
+	end();
 }
 
 /* The new owner takes 60 ms and has room for all, but its session has measured nothing yet. */
@@ -390,9 +433,9 @@ static void writes_that_wait_for_a_distant_replica_keep_the_limit(void)
 
 	client_overload_init(&overload, SECOND, 64);
 	client_overload_on_served(
-		&overload, &(struct client_served){ false, 1, now_us - MS, now_us, now_us, 0 });
+		&overload, &(struct client_sample){ false, 1, now_us - MS, now_us, now_us, 0 });
 	for (uint32_t i = 0; i < 10; i++) {
-		struct client_served write = { true, 64, .first_sent_us = now_us };
+		struct client_sample write = { true, 64, .first_sent_us = now_us };
 
 		write.missing_us = write.now_us = now_us += 200 * MS;
 		client_overload_on_served(&overload, &write);
@@ -408,7 +451,7 @@ static void the_jitter_of_impatient_callers_keeps_the_limit(void)
 
 	client_overload_init(&overload, SECOND, 64);
 	for (uint32_t i = 0; i < 100; i++) {
-		struct client_served read = { false, 64, .first_sent_us = now_us,
+		struct client_sample read = { false, 64, .first_sent_us = now_us,
 					      .early_us = SECOND - MS };
 
 		read.missing_us = read.now_us = now_us += i == 0 ? 100 : 400;
@@ -501,6 +544,8 @@ int main(void)
 		UNIT_TEST(an_overload_behind_a_long_round_trip_costs_only_the_excess),
 		UNIT_TEST(an_overload_under_a_short_time_out_costs_only_the_excess),
 		UNIT_TEST(an_overload_of_callers_that_cancel_early_costs_only_the_excess),
+		UNIT_TEST(a_queue_that_outlasts_the_callers_drains),
+		UNIT_TEST(a_hasty_caller_does_not_lower_the_limit_of_the_others),
 		UNIT_TEST(a_move_that_ends_an_overload_leaves_no_write_in_doubt),
 		UNIT_TEST(an_overload_of_large_values_costs_only_the_excess),
 		UNIT_TEST(a_burst_of_large_values_does_not_share_a_link_until_all_expire),
