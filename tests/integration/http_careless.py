@@ -3,15 +3,18 @@
 """Careless clients of HTTP beside a careful one, at 127.0.0.1. FOLDER has ca.pem, and the user's secret is 'one'.
 
     http_careless.py memory FOLDER PID   fills that cache, and prints its peak of memory after each kind
+    http_careless.py crowd FOLDER PID    sends probes while that node works off crowds that have arrived during a pause
     http_careless.py many FOLDER         keeps 500 connections open
     http_careless.py storm FOLDER        prints how long probes take while 2,000 clients wait for their handshakes
 """
 import concurrent.futures
 import contextlib
 import http.client
+import os
 import pathlib
 import random
 import resource
+import signal
 import socket
 import ssl
 import sys
@@ -31,9 +34,11 @@ KINDS = {
 LIMIT_MIB = 128
 
 
-def ask(method: str, path: str, body: bytes | None = None) -> tuple[int, bytes]:
+def ask(method: str, path: str, body: bytes | None = None, delay_s: float = 0) -> tuple[int, bytes]:
     client = http.client.HTTPSConnection("127.0.0.1", 7781, timeout=60, context=CONTEXT, source_address=("127.0.0.77", 0))
     with contextlib.closing(client):
+        client.connect()
+        time.sleep(delay_s)
         client.request(method, path, body, {"Authorization": "Bearer one"})
         reply = client.getresponse()
         return reply.status, reply.read()
@@ -93,6 +98,19 @@ def memory() -> None:
         assert time.monotonic() < deadline
 
 
+def crowd() -> None:
+    for _ in range(10):
+        os.kill(int(sys.argv[3]), signal.SIGSTOP)
+        try:
+            clients = [stall(KINDS["unread pages"], False) for _ in range(300)]
+        finally:
+            os.kill(int(sys.argv[3]), signal.SIGCONT)
+        for _ in range(5):
+            assert ask("GET", "/v1/live", delay_s=0.03)[0] == 200
+        for client in clients:
+            client.close()
+
+
 def probe_all(clients: list[http.client.HTTPSConnection]) -> None:
     for client in clients:
         client.request("GET", "/v1/live")
@@ -127,4 +145,4 @@ def storm() -> None:
 
 
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-{"memory": memory, "many": many, "storm": storm}[sys.argv[1]]()
+{"memory": memory, "crowd": crowd, "many": many, "storm": storm}[sys.argv[1]]()

@@ -198,6 +198,10 @@ test_careless_http_clients_stay_within_the_limit() {
 	careless memory
 }
 
+test_distant_probes_pass_a_crowd_that_reads_nothing() {
+	careless crowd
+}
+
 test_a_large_limit_has_room_for_many_https_connections() {
 	careless many --set node.memory_max=972M --set storage.mode=store
 }

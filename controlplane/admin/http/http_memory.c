@@ -16,8 +16,10 @@
 #define UNLIMITED_POOL_VALUES 32u
 /* A connection that has had no admitted request ages so many times faster. */
 #define UNKNOWN_WEIGHT 16u
-/* A connection with TLS and a small request stays below this size. Such connections have this part of the small pool as their reserve. */
-#define MODEST_SIZE_MAX (32u << 10)
+/* A connection with one small request stays below this size, apart from its TLS. Such connections have this part of the small pool as
+ * their reserve.
+ */
+#define MODEST_SIZE_MAX (16u << 10)
 #define MODEST_SHARE 4u
 
 struct http_limits http_limits_of(uint64_t body_size_max, uint64_t extra_size, bool is_limited)
@@ -119,32 +121,24 @@ void http_memory_hold_reply(struct http_memory *memory, struct http_share *share
 	set_large(memory, share, size > memory->limits.small_value_size_max && has_room ? size : 0);
 }
 
-static bool are_modest_within_reserve(const struct http_memory *memory)
-{
-	const struct http_share *share;
-	uint64_t size = 0;
-
-	TAILQ_FOREACH (share, &memory->all, among_all) {
-		if (share->standing != HTTP_WORKING && share->small_size <= MODEST_SIZE_MAX)
-			size += share->small_size;
-	}
-	return size <= memory->limits.small_size_max / MODEST_SHARE;
-}
-
+/* If the modest connections exceed their reserve, the newest keep it. A probe is always new, and a crowd cannot stay new. */
 struct http_share *http_memory_find_excess(const struct http_memory *memory, uint64_t now_ms)
 {
 	struct http_share *share, *worst = NULL;
-	uint64_t cost_max = 0, spared_size;
+	uint64_t cost_max = 0, reserve_size = memory->limits.small_size_max / MODEST_SHARE;
 
 	if (memory->small_size <= memory->limits.small_size_max)
 		return NULL;
-	spared_size = are_modest_within_reserve(memory) ? MODEST_SIZE_MAX : 0;
-	TAILQ_FOREACH (share, &memory->all, among_all) {
+	TAILQ_FOREACH_REVERSE(share, &memory->all, http_share_list, among_all)
+	{
 		const uint64_t cost = share->small_size * (now_ms - share->progress_ms + 1) *
 				      (share->standing == HTTP_UNKNOWN ? UNKNOWN_WEIGHT : 1);
 
-		if (share->standing != HTTP_WORKING && share->small_size > spared_size &&
-		    cost > cost_max) {
+		if (share->standing == HTTP_WORKING)
+			continue;
+		if (share->small_size <= MIN(MODEST_SIZE_MAX + share->tls_size, reserve_size)) {
+			reserve_size -= share->small_size;
+		} else if (cost > 0 && cost >= cost_max) {
 			cost_max = cost;
 			worst = share;
 		}

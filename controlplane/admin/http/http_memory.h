@@ -34,10 +34,11 @@ enum http_standing {
 	HTTP_WORKING,  /* a handler has its request, so it cannot give way */
 };
 
-/* The part of one connection. Its owner sets 'progress_ms', and only reads the rest. */
+/* The part of one connection. Its owner sets 'progress_ms' and 'tls_size', and only reads the rest. */
 struct http_share {
 	uint64_t progress_ms;
 	uint64_t small_size;
+	uint64_t tls_size; /* the part of that which TLS takes */
 	uint64_t large_size;
 	uint64_t wanted_size; /* 0: it does not wait */
 	uint64_t asked_ms;
@@ -53,7 +54,7 @@ struct http_memory {
 	uint64_t small_size;
 	uint64_t working_size; /* the part of that which cannot give way */
 	uint64_t large_size;
-	TAILQ_HEAD(, http_share) all;
+	TAILQ_HEAD(http_share_list, http_share) all; /* in the order of joining */
 	TAILQ_HEAD(, http_share) line;
 };
 

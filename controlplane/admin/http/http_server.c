@@ -112,9 +112,8 @@ static void count_memory(struct connection *connection)
 
 	if (!connection->is_ready)
 		connection->socket_size = measure_socket(connection);
-	size += connection->socket_size;
-	if (connection->tls)
-		size += tls_stream_shrink(connection->tls);
+	connection->share.tls_size = connection->tls ? tls_stream_shrink(connection->tls) : 0;
+	size += connection->socket_size + connection->share.tls_size;
 	if (connection->share.large_size == 0)
 		size += connection->request.body_size_allowed + connection->reply_size;
 	http_memory_set_small(&connection->server->memory, &connection->share, size,

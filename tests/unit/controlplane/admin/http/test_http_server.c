@@ -501,6 +501,22 @@ static void a_connection_between_small_requests_is_spared(void)
 	end();
 }
 
+/* The first clients fill the reserve of modest connections, and the last ones overdraw the pool. */
+static void a_new_connection_is_spared_although_the_reserve_is_full(void)
+{
+	int probe;
+
+	begin();
+	for (uint32_t i = 0; i < 20; i++)
+		client_with(PUT "Content-Length: 9000\r\n\r\n", 0);
+	probe = client_with("", 0);
+	stage.now_ms += 100;
+	for (uint32_t i = 0; i < 10; i++)
+		client_with(PUT "Content-Length: 19000\r\n\r\n", 0);
+	CU_ASSERT(http_server_counts(stage.server).memory_full > 0 && !is_closed(probe));
+	end();
+}
+
 static void a_header_that_could_be_read_in_two_ways_is_refused(void)
 {
 	begin();
@@ -554,6 +570,7 @@ int main(void)
 		UNIT_TEST(a_connection_between_small_requests_is_spared),
 		UNIT_TEST(a_path_may_have_blanks_and_a_head_many_lines),
 		UNIT_TEST(large_json_waits_for_the_memory_to_parse_it),
+		UNIT_TEST(a_new_connection_is_spared_although_the_reserve_is_full),
 		UNIT_TEST(a_header_that_could_be_read_in_two_ways_is_refused),
 		UNIT_TEST(a_wrong_method_learns_the_right_ones),
 		UNIT_TEST(the_client_says_whether_its_connection_stays),
