@@ -54,7 +54,7 @@ static struct replication *create(struct core *core)
 	replication->turn = 1;
 	replication->all_answered_ms = UINT64_MAX;
 	replication->new_next = core->index;
-	replication->check_next = core->index;
+	replication->renew_next = replication->check_next = core->index;
 	return replication;
 }
 

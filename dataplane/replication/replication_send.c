@@ -22,6 +22,8 @@
 #define PASSED_ON_MAX 32u
 /* A whole copy is compared with its partition at this interval. */
 #define CHECK_MS 1000u
+/* The comparisons of this time leave together, so that they share datagrams and acknowledgements. */
+#define CHECK_GROUP_MS 50u
 /* An idle stream sends so many heartbeats during one lease. */
 #define IDLE_SHARE 10u
 /* Expiry and background eviction pause when fewer than so many eighths of a stream are free. The
@@ -736,12 +738,11 @@ void replication_send_look_at_new(struct core *core)
 	}
 }
 
-static void look_at_next(struct core *core)
+static void check_next(struct core *core)
 {
 	struct replication *replication = core->replication;
 	struct copy_outs *outs = &replication->out[replication->check_next];
 
-	replication_send_renew(core, replication->check_next);
 	replication->check_next = step(core, replication->check_next);
 	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 		if (out->status.state != COPY_WHOLE || core->now_ms < out->checked_ms + CHECK_MS ||
@@ -863,10 +864,17 @@ void replication_send_tick(struct core *core)
 					      : RTE_MIN(answered_ms, stream_slot->answered_ms);
 	}
 	__atomic_store_n(&replication->all_answered_ms, answered_ms, __ATOMIC_RELAXED);
-	/* Check the copies of one partition for each elapsed millisecond, including time asleep. */
-	for (uint64_t i = RTE_MIN(core->now_ms - replication->ticked_ms, own_count); i > 0; i--)
-		look_at_next(core);
+	/* Both loops pass one partition for each elapsed millisecond, including time asleep. */
+	for (uint64_t i = RTE_MIN(core->now_ms - replication->ticked_ms, own_count); i > 0; i--) {
+		replication_send_renew(core, replication->renew_next);
+		replication->renew_next = step(core, replication->renew_next);
+	}
 	replication->ticked_ms = core->now_ms;
+	if (core->now_ms < replication_send_beat_after(replication->checked_ms, CHECK_GROUP_MS))
+		return;
+	for (uint64_t i = RTE_MIN(core->now_ms - replication->checked_ms, own_count); i > 0; i--)
+		check_next(core);
+	replication->checked_ms = core->now_ms;
 }
 
 /* ---- datagrams ---- */
