@@ -86,6 +86,7 @@ void membership_update_self(struct membership *membership, uint64_t now_ms,
 {
 	struct node *self = &membership_self_member(membership)->node;
 	struct node next = *desired;
+	bool has_progress;
 
 	next.id = self->id;
 	memcpy(next.name, self->name, sizeof(next.name));
@@ -94,9 +95,14 @@ void membership_update_self(struct membership *membership, uint64_t now_ms,
 	next.record_version = self->record_version;
 	if (node_content_equals(self, &next))
 		return;
+	/* The set of new copies changes many times a second during a repair, and nobody waits for it. */
+	has_progress = !partition_set_equals(&self->syncing_partitions, &next.syncing_partitions);
+	self->syncing_partitions = next.syncing_partitions;
 	if (node_announcement_equals(self, &next)) {
 		next.record_version++;
 		*self = next;
+		if (has_progress)
+			membership_spread(actions, MEMBERSHIP_SPREAD_PROGRESS, MEMBERSHIP_SELF);
 		return;
 	}
 	*self = next;

@@ -893,6 +893,28 @@ static void test_a_change_of_self_is_spread_at_once(void)
 	end();
 }
 
+static void test_new_copies_are_spread_without_haste_unless_more_has_changed(void)
+{
+	struct node desired;
+	struct membership_event event = { .kind = MEMBERSHIP_UPDATE_SELF, .node = &desired };
+	uint64_t version;
+
+	begin();
+	version = membership_self(machine)->record_version;
+	desired = *membership_self(machine);
+	partition_set_add(&desired.syncing_partitions, 3);
+	step(&event);
+	CU_ASSERT(action(MEMBERSHIP_SPREAD_PROGRESS) && !action(MEMBERSHIP_SPREAD_RECORD));
+	CU_ASSERT(partition_set_has(&membership_self(machine)->syncing_partitions, 3));
+	CU_ASSERT_EQUAL(membership_self(machine)->record_version, version + 1);
+	partition_set_remove(&desired.syncing_partitions, 3);
+	partition_set_add(&desired.importing_partitions, 4);
+	step(&event);
+	CU_ASSERT_PTR_NOT_NULL(action(MEMBERSHIP_SPREAD_RECORD));
+	CU_ASSERT_EQUAL(membership_self(machine)->record_version, version + 2);
+	end();
+}
+
 static void test_records_are_kept_as_they_came(void)
 {
 	struct node node = node_of(2, 1, 1, 1);
@@ -1050,6 +1072,7 @@ int main(void)
 		UNIT_TEST(test_only_the_age_of_the_same_absence_is_taken),
 		UNIT_TEST(test_a_full_table_refuses_or_forgets_those_gone),
 		UNIT_TEST(test_a_change_of_self_is_spread_at_once),
+		UNIT_TEST(test_new_copies_are_spread_without_haste_unless_more_has_changed),
 		UNIT_TEST(test_records_are_kept_as_they_came),
 		UNIT_TEST(test_a_suspect_is_asked_once_more),
 		UNIT_TEST(test_an_outdated_rumor_makes_the_refutation_heard_again),
