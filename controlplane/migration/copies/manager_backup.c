@@ -11,6 +11,8 @@
 #define HOLDING_MS 1000u
 /* A backup that the table names tells it that often with up to so many partitions, and in proportion less often with more. */
 #define HOLDING_PARTITIONS 256u
+/* Once the owner is known to serve, the note is only a safeguard, and the pause is at least so many times as long. */
+#define HOLDING_FACTOR_SERVED 4u
 /* An owner whose end is proven must have been silent for longer than one that lives ever is. */
 #define ENDED_MS 200u
 /* The second backup lets the first one claim. */
@@ -612,7 +614,7 @@ static uint32_t find_reminder_ms(const struct replica_manager *manager,
 		       ? HOLDING_MS *
 				 RTE_MAX(cluster_owners(manager->options.cluster)->partition_count /
 						 HOLDING_PARTITIONS,
-					 1u)
+					 has_owner_served(replica) ? HOLDING_FACTOR_SERVED : 1u)
 		       : HOLDING_MS;
 }
 
@@ -623,9 +625,8 @@ static void remind_peer(struct replica_manager *manager, struct replica *replica
 	if (held_is_releasing(held) && !replica_is(replica, MANAGER_CLOSED) &&
 	    !single_awaits_winner(manager, replica))
 		return;
-	if (!is_named_by_table(manager, replica))
-		held->tell_at_ms = RTE_MIN(held->tell_at_ms,
-					   manager->now_ms + find_reminder_ms(manager, replica));
+	held->tell_at_ms =
+		RTE_MIN(held->tell_at_ms, manager->now_ms + find_reminder_ms(manager, replica));
 	if (!manager_is_due(manager, &held->tell_at_ms, find_reminder_ms(manager, replica)) ||
 	    !manager_find(manager, &held->peer.instance))
 		return;
