@@ -221,11 +221,14 @@ static void hand_to_mover(struct pipe_socket *socket)
 	const struct linger linger = { .l_onoff = socket->pipe->wire.is_opener };
 	/* A low total rate can keep a window closed for long. The full sync notices real silence. */
 	const int no_timeout = 0;
+	/* Without Nagle's algorithm, a source would fill the rest of a small window with short segments. */
+	const int no_delay = !socket->pipe->wire.is_opener;
 
 	socket->pipe->connection = socket;
 	socket->task.fd = bus_channel_detach(socket->channel);
 	socket->channel = NULL;
 	if (socket->task.fd < 0 || !leaves_files(socket->task.fd) ||
+	    setsockopt(socket->task.fd, IPPROTO_TCP, TCP_NODELAY, &no_delay, sizeof(int)) != 0 ||
 	    setsockopt(socket->task.fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger)) != 0 ||
 	    setsockopt(socket->task.fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &no_timeout, sizeof(int)) !=
 		    0 ||
