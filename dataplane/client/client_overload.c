@@ -104,12 +104,14 @@ void client_overload_on_refused(struct client_overload *overload, uint64_t sent_
 }
 
 /* While other requests are served, their samples decide. A few callers that wait for less than a
- * round trip then do not slow down the others.
+ * round trip then do not slow down the others. Only stale replies tell a queue from a node that is
+ * paused or cut off, which may get all requests at once when it is back.
  */
 void client_overload_on_given_up(struct client_overload *overload,
 				 const struct client_sample *request)
 {
 	if (request->first_sent_us < MAX(overload->served_us, overload->backed_off_us) ||
+	    overload->stale_us <= request->first_sent_us ||
 	    request->missing_us <= request->first_sent_us + delay_us_max_of(overload, request))
 		return;
 	overload->backed_off_us = request->now_us;

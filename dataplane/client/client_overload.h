@@ -110,6 +110,8 @@ struct client_overload {
 	uint64_t backed_off_us;
 	/* The last reply that was no refusal came at this time. */
 	uint64_t served_us;
+	/* The last reply for which no request waited came at this time. The session sets it. */
+	uint64_t stale_us;
 	/* This many requests may be unanswered, including those that the node has put off. */
 	uint32_t limit;
 	uint32_t limit_max;

@@ -389,6 +389,8 @@ bool client_session_on_reply(struct godwit *client, struct client_session *sessi
 	struct client_request *request = find_request(session, header);
 
 	if (!request) {
+		if (header->op_count != 0 && header->token == session->token)
+			session->overload.stale_us = client->now_us;
 		if (header->op_count != 0 || !client_map_is_asked(client, session, header))
 			return false;
 		session->is_wanted = true;

@@ -268,6 +268,16 @@ static void a_hasty_caller_does_not_lower_the_limit_of_the_others(void)
 	end();
 }
 
+static void writes_that_expire_at_a_silent_node_keep_the_limit(void)
+{
+	begin(100, 0, 10 * MS);
+	scene.fake->ports[0].is_dead = true;
+	offer(5 * MS, SECOND);
+	CU_ASSERT(scene.unknown >= 10);
+	CU_ASSERT_EQUAL(session()->overload.limit, 64);
+	fake_server_destroy(scene.fake);
+}
+
 /* The new owner takes 60 ms and has room for all, but its session has measured nothing yet. */
 static void a_move_that_ends_an_overload_leaves_no_write_in_doubt(void)
 {
@@ -546,6 +556,7 @@ int main(void)
 		UNIT_TEST(an_overload_of_callers_that_cancel_early_costs_only_the_excess),
 		UNIT_TEST(a_queue_that_outlasts_the_callers_drains),
 		UNIT_TEST(a_hasty_caller_does_not_lower_the_limit_of_the_others),
+		UNIT_TEST(writes_that_expire_at_a_silent_node_keep_the_limit),
 		UNIT_TEST(a_move_that_ends_an_overload_leaves_no_write_in_doubt),
 		UNIT_TEST(an_overload_of_large_values_costs_only_the_excess),
 		UNIT_TEST(a_burst_of_large_values_does_not_share_a_link_until_all_expire),
