@@ -9,10 +9,9 @@
 
 /* Between two times that the owner is told of the copy. */
 #define HOLDING_MS 1000u
-/* A backup that the table names tells it that often with up to so many partitions, and in proportion less often with more. */
-#define HOLDING_PARTITIONS 256u
-/* Once the owner is known to serve, the note is only a safeguard, and the pause is at least so many times as long. */
-#define HOLDING_FACTOR_SERVED 4u
+/* For a backup that the table names, that is only a safeguard. It waits this long with up to so many partitions, and longer with more. */
+#define HOLDING_NAMED_MS 4000u
+#define HOLDING_PARTITIONS 1024u
 /* An owner whose end is proven must have been silent for longer than one that lives ever is. */
 #define ENDED_MS 200u
 /* The second backup lets the first one claim. */
@@ -611,10 +610,10 @@ static uint32_t find_reminder_ms(const struct replica_manager *manager,
 	if (held_is_releasing(&replica->held) || move_source_peer(replica) != 0)
 		return MANAGER_REPEAT_MS;
 	return is_named_by_table(manager, replica)
-		       ? HOLDING_MS *
+		       ? HOLDING_NAMED_MS *
 				 RTE_MAX(cluster_owners(manager->options.cluster)->partition_count /
 						 HOLDING_PARTITIONS,
-					 has_owner_served(replica) ? HOLDING_FACTOR_SERVED : 1u)
+					 1u)
 		       : HOLDING_MS;
 }
 
