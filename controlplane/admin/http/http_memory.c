@@ -16,10 +16,9 @@
 #define UNLIMITED_POOL_VALUES 32u
 /* A connection that has had no admitted request ages so many times faster. */
 #define UNKNOWN_WEIGHT 16u
-/* A connection with one small request stays below this size, apart from its TLS. Such connections have this part of the small pool as
- * their reserve.
- */
+/* A connection with one small request stays below these sizes. Such connections have this part of the small pool as their reserve. */
 #define MODEST_SIZE_MAX (16u << 10)
+#define MODEST_TLS_SIZE_MAX (32u << 10)
 #define MODEST_SHARE 4u
 
 struct http_limits http_limits_of(uint64_t body_size_max, uint64_t extra_size, bool is_limited)
@@ -133,10 +132,12 @@ struct http_share *http_memory_find_excess(const struct http_memory *memory, uin
 	{
 		const uint64_t cost = share->small_size * (now_ms - share->progress_ms + 1) *
 				      (share->standing == HTTP_UNKNOWN ? UNKNOWN_WEIGHT : 1);
+		const uint64_t modest_size_max =
+			share->has_tls ? MODEST_TLS_SIZE_MAX : MODEST_SIZE_MAX;
 
 		if (share->standing == HTTP_WORKING)
 			continue;
-		if (share->small_size <= MIN(MODEST_SIZE_MAX + share->tls_size, reserve_size)) {
+		if (share->small_size <= MIN(modest_size_max, reserve_size)) {
 			reserve_size -= share->small_size;
 		} else if (cost > 0 && cost >= cost_max) {
 			cost_max = cost;

@@ -34,15 +34,15 @@ enum http_standing {
 	HTTP_WORKING,  /* a handler has its request, so it cannot give way */
 };
 
-/* The part of one connection. Its owner sets 'progress_ms' and 'tls_size', and only reads the rest. */
+/* The part of one connection. Its owner sets 'progress_ms' and 'has_tls', and only reads the rest. */
 struct http_share {
 	uint64_t progress_ms;
 	uint64_t small_size;
-	uint64_t tls_size; /* the part of that which TLS takes */
 	uint64_t large_size;
 	uint64_t wanted_size; /* 0: it does not wait */
 	uint64_t asked_ms;
 	enum http_standing standing;
+	bool has_tls;
 	TAILQ_ENTRY(http_share) among_all;
 	TAILQ_ENTRY(http_share) in_line;
 };
@@ -64,7 +64,7 @@ void http_memory_set_loan(struct http_memory *memory, uint64_t size);
 /* A loan takes a moment, so it is wanted when half of a pool is used. */
 bool http_memory_wants_loan(const struct http_memory *memory);
 
-/* 'share' is all zeros, but for its time. */
+/* 'share' is all zeros, but for what its owner sets. */
 void http_memory_join(struct http_memory *memory, struct http_share *share);
 void http_memory_leave(struct http_memory *memory, struct http_share *share);
 

@@ -112,8 +112,9 @@ static void count_memory(struct connection *connection)
 
 	if (!connection->is_ready)
 		connection->socket_size = measure_socket(connection);
-	connection->share.tls_size = connection->tls ? tls_stream_shrink(connection->tls) : 0;
-	size += connection->socket_size + connection->share.tls_size;
+	size += connection->socket_size;
+	if (connection->tls)
+		size += tls_stream_shrink(connection->tls);
 	if (connection->share.large_size == 0)
 		size += connection->request.body_size_allowed + connection->reply_size;
 	http_memory_set_small(&connection->server->memory, &connection->share, size,
@@ -365,6 +366,7 @@ void http_server_adopt(struct http_server *server, int fd, struct tls_stream *tl
 		.server = server,
 		.fd = fd,
 		.tls = tls,
+		.share = { .has_tls = tls != NULL },
 		.client = front_client_at(fd),
 		.output = evbuffer_new(),
 	};
