@@ -31,17 +31,22 @@ begin_counting() {
 	WRITTEN=$(written_bytes) PLACES=$(places)
 }
 
+# Prints a line for each partition, with its holders in the order of their names, and its owner.
 places() {
-	ctl a -o json partitions | python3 -c 'import json, sys; print([(it["owner"], it["backups"]) for it in json.load(sys.stdin)["partitions"]])'
+	ctl a -o json partitions | python3 -c 'import json, sys
+for it in json.load(sys.stdin)["partitions"]: print("+".join(sorted([it["owner"], *it["backups"]])), it["owner"])'
 }
 
+# Every copy is where it was. One of three nodes owns a partition more than the others, and that one may have changed places with its replica.
 is_at_home() {
-	[ "$(places 2>/dev/null)" = "$PLACES" ] || { sleep 0.5 && false; }
+	paste <(echo "$PLACES") <(places 2>/dev/null) | awk '$1 != $3 { moved++ } $2 != $4 { swapped++ } END { exit moved || swapped > 1 }' ||
+		{ sleep 0.5 && false; }
 }
 
 await_return() {
 	wait_until 300 is_at_home
 	await_check 300 a b c
+	PLACES=$(places)
 }
 
 # expect_figure WHAT VALUE LIMIT: both are expressions for awk.
