@@ -210,8 +210,7 @@ json_t *security_findings(const struct security_facts *facts)
 		if (facts->problems[i] && facts->problems[i][0])
 			add(findings, "secret_file_unusable",
 			    "a changed file cannot be used, so its former content stays in force, "
-			    "and "
-			    "the node would not start again: %s",
+			    "and the node would not start again: %s",
 			    facts->problems[i]);
 	}
 	judge_ports(findings, facts);
