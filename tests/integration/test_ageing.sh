@@ -26,11 +26,14 @@ test_a_store_with_four_workers() {
 	age 4 store
 }
 
+# A cache measures its resident memory, and a sanitizer's would make it close the client's connection.
 test_a_cache_with_one_worker() {
+	skip_when_sanitized
 	age 1 cache --set storage.mode=cache
 }
 
 test_a_cache_with_four_workers() {
+	skip_when_sanitized
 	age 4 cache --set storage.mode=cache
 }
 
