@@ -225,6 +225,7 @@ static void an_unanswered_removal_casts_no_doubt_on_later_deletes(void)
 	uint64_t version, reach_ms;
 
 	begin();
+	pass(200); /* A CHECK is due about now, and must not come during the test. */
 	owner = cluster.nodes[OWNER].cores[0];
 	/* The worker's batch still has the key of its last request. */
 	owner->batch.keys.count = 1;
