@@ -128,8 +128,8 @@ struct http_share *http_memory_find_excess(const struct http_memory *memory, uin
 
 	if (memory->small_size <= memory->limits.small_size_max)
 		return NULL;
-	TAILQ_FOREACH_REVERSE(share, &memory->all, http_share_list, among_all)
-	{
+	for (share = TAILQ_LAST(&memory->all, http_share_list); share;
+	     share = TAILQ_PREV(share, http_share_list, among_all)) {
 		const uint64_t cost = share->small_size * (now_ms - share->progress_ms + 1) *
 				      (share->standing == HTTP_UNKNOWN ? UNKNOWN_WEIGHT : 1);
 		const uint64_t modest_size_max =
