@@ -143,11 +143,11 @@ static void a_failover_ends_if_the_claimant_takes_a_new_generation(void)
 }
 
 /* sim_run_for() looks too seldom for a proposal that is decided within milliseconds. */
-static void await_closely(struct sim *sim, bool (*is_done)(struct sim *sim))
+static bool await_closely(struct sim *sim, bool (*is_done)(struct sim *sim))
 {
 	for (uint32_t i = 0; i < 200000 && !is_done(sim); i++)
 		sim_run_for(sim, 50, NULL);
-	CU_ASSERT_FATAL(is_done(sim));
+	return is_done(sim);
 }
 
 static bool has_sent_claim(struct sim *sim)
@@ -155,27 +155,36 @@ static bool has_sent_claim(struct sim *sim)
 	return has_claimant(sim) && replica_of_claimant(sim)->proposal.may_be_decided;
 }
 
+struct change {
+	enum manager_role role;
+	/* The claimant has proposed the change in that role. In some runs it serves before that. */
+	bool has_happened;
+};
+
 /* The other backup dies too, so the claimant proposes to leave it out. That proposal names the claimant's former instance. */
 static void outbid_in_a_change(void *context, struct sim *sim)
 {
-	const enum manager_role *role = context;
+	struct change *change = context;
 	struct replica_manager *manager;
 	uint32_t claimant;
 
 	sim_run_for(sim, 5 * SECOND_US, NULL);
 	sim_crash_node(sim, 0);
-	await_closely(sim, has_sent_claim);
+	CU_ASSERT_FATAL(await_closely(sim, has_sent_claim));
 	claimant = find_claimant(sim);
 	manager = (struct replica_manager *)migrator_manager(sim->servers[claimant].node->migrator);
 	for (uint32_t i = 1; i < sim->node_count; i++) {
 		if (manager->replica[0].proposal.next.backups[0].id == sim_node_id(i))
 			sim_crash_node(sim, i);
 	}
-	if (*role == MANAGER_CLAIMING) /* It learns of that death before its claim is decided. */
+	/* It learns of that death before its claim is decided. */
+	if (change->role == MANAGER_CLAIMING)
 		ownership_set_backups(manager, &manager->replica[0],
 				      (struct node_instance[BACKUP_COUNT_MAX]){ 0 });
-	await_closely(sim, is_claimant_changing_backups);
-	CU_ASSERT_FATAL(replica_is(&manager->replica[0], *role));
+	change->has_happened = await_closely(sim, is_claimant_changing_backups);
+	if (!change->has_happened)
+		return;
+	CU_ASSERT_FATAL(replica_is(&manager->replica[0], change->role));
 	sim_cut_group_off(sim, 1u << claimant);
 	outbid(sim, claimant);
 	sim->is_given_up[0] = true;
@@ -189,14 +198,19 @@ static void a_change_of_backups_ends_in_a_new_generation(void)
 {
 	enum manager_role roles[] = { MANAGER_CLAIMING, MANAGER_PROMOTING };
 
-	for (uint32_t i = 0; i < RTE_DIM(roles); i++)
-		run(&(struct sim_options){ .seed = 1,
-					   .copies = 3,
-					   .node_count = 5,
-					   .partition_count = 1,
-					   .script =
-						   &(struct sim_script){ .run = outbid_in_a_change,
-									 .context = &roles[i] } });
+	for (uint32_t i = 0; i < RTE_DIM(roles); i++) {
+		struct change change = { .role = roles[i] };
+
+		for (uint64_t seed = 1; seed <= 20 && !change.has_happened; seed++)
+			run(&(struct sim_options){
+				.seed = seed,
+				.copies = 3,
+				.node_count = 5,
+				.partition_count = 1,
+				.script = &(struct sim_script){ .run = outbid_in_a_change,
+								.context = &change } });
+		CU_ASSERT(change.has_happened);
+	}
 }
 
 int main(void)

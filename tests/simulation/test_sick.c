@@ -834,16 +834,19 @@ static uint64_t squeeze_old_copies(struct sim *sim, uint32_t index)
 {
 	const struct replica_manager *manager =
 		migrator_manager(sim->servers[index].node->migrator);
-	uint64_t bytes = 0;
+	uint64_t bytes = UINT64_MAX;
 
-	/* Slabs that become free meanwhile are taken too. */
-	for (uint32_t i = 0; i < 10; i++) {
+	/* Slabs that become free meanwhile are taken too, while an old copy is left. After that, a
+	 * cache's replica could get no memory at all, and would be given up after COPY_PATIENCE_MS.
+	 */
+	for (uint32_t i = 0; i < 10 && bytes > 0; i++) {
 		sim_squeeze(sim, index, 0);
 		sim_run_for(sim, 50 * MS, NULL);
+		bytes = 0;
+		for (uint32_t p = 0; p < sim->partition_count; p++)
+			bytes += spare_room_of(manager, &manager->replica[p]).bytes;
 	}
 	sim_relieve(sim, index);
-	for (uint32_t p = 0; p < sim->partition_count; p++)
-		bytes += spare_room_of(manager, &manager->replica[p]).bytes;
 	return bytes;
 }
 
