@@ -144,13 +144,16 @@ static struct raft_message message_of(const struct raft *raft, enum raft_kind ki
 				      .position = raft_position(raft) };
 }
 
-/* Puts the question of the present role to all voters. A thousand nodes that are no voters may ask for pre-votes at once, so they do it rarely. */
+/* Puts the question of the present role to the voters. A thousand nodes that are no voters may ask for pre-votes at once, so they do it rarely.
+ * A leader asks a silent voter only once in each heartbeat's time, because the repair after that voter's death takes many rounds.
+ */
 static void ask_voters(struct raft *raft, uint64_t now_ms)
 {
 	static const enum raft_kind kinds[] = { [RAFT_PRE_CANDIDATE] = RAFT_PRE_VOTE,
 						[RAFT_CANDIDATE] = RAFT_VOTE,
 						[RAFT_LEADER] = RAFT_APPEND };
 	const struct raft_voters *voters = &raft->saved.base.voters;
+	const bool asks_all = raft->role != RAFT_LEADER || now_ms >= raft->ask_silent_at_ms;
 	struct raft_message message = message_of(raft, kinds[raft->role]);
 
 	assert(raft->role != RAFT_FOLLOWER);
@@ -158,8 +161,12 @@ static void ask_voters(struct raft *raft, uint64_t now_ms)
 		message.round = ++raft->round;
 		message.entry = raft->is_proposing ? &raft->proposal : NULL;
 	}
-	for (uint32_t i = 0; i < voters->count; i++)
-		raft->host.send(raft->host.context, voters->ids[i].node, &message);
+	for (uint32_t i = 0; i < voters->count; i++) {
+		if (asks_all || now_ms < raft->answers[i].silent_at_ms)
+			raft->host.send(raft->host.context, voters->ids[i].node, &message);
+	}
+	if (asks_all)
+		raft->ask_silent_at_ms = now_ms + raft->heartbeat_ms;
 	raft->due_ms = now_ms + (raft->role == RAFT_PRE_CANDIDATE && !raft_is_voter(raft)
 					 ? RAFT_ELECTION_MS
 					 : raft->retry_ms);
@@ -271,6 +278,8 @@ static void lead(struct raft *raft, uint64_t now_ms)
 	else
 		begin_era_entry(raft);
 	take_role(raft, RAFT_LEADER, saved->id.node, now_ms + RAFT_ELECTION_MS);
+	for (uint32_t i = 0; i < RAFT_VOTER_COUNT_MAX; i++)
+		raft->answers[i].silent_at_ms = now_ms + RAFT_ELECTION_MS;
 	send_proposal(raft, now_ms);
 }
 
@@ -515,6 +524,7 @@ static void on_appended(struct raft *raft, uint64_t now_ms, const struct raft_me
 	if (answer->storage_id != appended->from.storage_id)
 		*answer = (struct raft_answer){ .storage_id = appended->from.storage_id };
 	answer->round = appended->round;
+	answer->silent_at_ms = now_ms + RAFT_ELECTION_MS;
 	if (!appended->is_unsaved)
 		answer->saved_round = appended->round;
 	answer->has_accepted |=

@@ -140,6 +140,8 @@ struct raft_answer {
 	uint64_t round;       /* the highest that it has answered */
 	uint64_t saved_round; /* the highest that it has answered with all its state on disk */
 	bool has_accepted;    /* the proposal */
+	/* From this time on, a leader takes the node for silent, unless it answers again. */
+	uint64_t silent_at_ms;
 };
 
 /* Thread safety: none. The host may read all fields, and clears 'is_unsaved' when it begins a save. */
@@ -165,8 +167,10 @@ struct raft {
 	bool is_ready; /* it has committed an entry in its term, so it knows all that is committed */
 	bool is_proposing;
 	struct raft_entry proposal;
-	uint64_t round;          /* counts the APPENDs that it has sent to all voters */
+	uint64_t round;          /* counts the APPENDs that it has sent to the voters */
 	uint64_t answered_round; /* the highest that a quorum has answered */
+	/* Voters that are silent get no APPEND before this time. */
+	uint64_t ask_silent_at_ms;
 };
 
 /* 'saved' is the content of the state file, or all zero but for the id. */

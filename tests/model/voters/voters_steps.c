@@ -234,6 +234,7 @@ static void load(struct run *run, struct model *model, uint8_t index)
 	raft->is_proposing = node->proposal.index != 0;
 	raft->round = node->round;
 	raft->answered_round = node->answered_round;
+	raft->ask_silent_at_ms = 0; /* An APPEND that is left out is like a lost one. */
 	for (uint32_t i = 0; i < NODES_MAX; i++)
 		raft->answers[i] =
 			(struct raft_answer){ .storage_id = node->answers[i].storage_id,

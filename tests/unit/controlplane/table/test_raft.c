@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Whom a node gives its vote. The model in tests/model/voters checks what is committed, and test_table.c that the cluster goes on. */
+/* Whom a node gives its vote, and whom a leader asks. The model in tests/model/voters checks what is committed, and test_table.c that the cluster goes on. */
 #include "controlplane/table/raft.h"
+
+#include <string.h>
 
 #include "tests/unit/unit.h"
 
@@ -100,6 +102,80 @@ static void a_voter_does_not_wait_for_a_candidate_whose_process_has_ended(void)
 	CU_ASSERT_EQUAL(raft.role, RAFT_PRE_CANDIDATE);
 }
 
+/* Node 1 leads the nodes 1 to 3. */
+struct leader {
+	struct raft raft;
+	uint64_t now_ms;
+	uint32_t appends[4]; /* by the node */
+};
+
+static void count_append(void *context, uint64_t node, const struct raft_message *message)
+{
+	((struct leader *)context)->appends[node] += message->kind == RAFT_APPEND;
+}
+
+static void ignore_entry(void *context, const struct raft_entry *entry)
+{
+	(void)context, (void)entry;
+}
+
+/* The node grants its vote, or accepts the proposal. */
+static void agree(struct leader *leader, uint64_t node, enum raft_kind kind)
+{
+	struct raft_message answer = { .kind = kind,
+				       .from = { node, 11 * node },
+				       .term = leader->raft.saved.term,
+				       .position = raft_position(&leader->raft),
+				       .round = leader->raft.round,
+				       .is_granted = true };
+
+	answer.position.pending_term = answer.term;
+	raft_take(&leader->raft, leader->now_ms, &answer);
+}
+
+/* Commits an entry every 10 ms for RAFT_ELECTION_MS, with the answers of node 1 and of 'helper'. */
+static void commit_entries(struct leader *leader, uint64_t helper)
+{
+	memset(leader->appends, 0, sizeof(leader->appends));
+	for (uint32_t i = 0; i < RAFT_ELECTION_MS / 10; i++) {
+		agree(leader, 1, RAFT_APPENDED);
+		agree(leader, helper, RAFT_APPENDED);
+		CU_ASSERT_TRUE_FATAL(raft_may_propose(&leader->raft));
+		leader->now_ms += 10;
+		raft_propose(&leader->raft, leader->now_ms, &leader->raft.saved.base.voters, NULL,
+			     0);
+	}
+}
+
+static void a_silent_voter_is_asked_only_at_the_pace_of_heartbeats(void)
+{
+	const struct raft_saved saved = {
+		.id = { 1, 11 },
+		.base = { .era = { 1, 11 },
+			  .index = 5,
+			  .voters = { 3, { { 1, 11 }, { 2, 22 }, { 3, 33 } } } },
+	};
+	static struct leader leader = { .now_ms = 5000 };
+
+	raft_init(&leader.raft, leader.now_ms,
+		  &(struct raft_host){ .context = &leader,
+				       .send = count_append,
+				       .apply = ignore_entry,
+				       .is_off = is_never_off },
+		  &saved);
+	raft_campaign(&leader.raft, leader.now_ms);
+	agree(&leader, 1, RAFT_VOTED);
+	agree(&leader, 2, RAFT_VOTED);
+	commit_entries(&leader, 2);
+	/* A new leader has not waited for node 3 long enough yet. */
+	CU_ASSERT_TRUE(leader.appends[3] + 1 >= leader.appends[2]);
+	commit_entries(&leader, 2);
+	CU_ASSERT_EQUAL(leader.appends[2], 2 * RAFT_ELECTION_MS / 10);
+	CU_ASSERT_EQUAL(leader.appends[3], RAFT_ELECTION_MS / RAFT_HEARTBEAT_MS);
+	commit_entries(&leader, 3);
+	CU_ASSERT_EQUAL(leader.appends[3], 2 * RAFT_ELECTION_MS / 10);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -107,6 +183,7 @@ int main(void)
 		UNIT_TEST(a_node_with_a_new_memory_insists_only_on_a_new_era),
 		UNIT_TEST(no_election_is_won_without_an_answer_when_all_voters_are_off),
 		UNIT_TEST(a_voter_does_not_wait_for_a_candidate_whose_process_has_ended),
+		UNIT_TEST(a_silent_voter_is_asked_only_at_the_pace_of_heartbeats),
 		{ NULL, NULL },
 	};
 
