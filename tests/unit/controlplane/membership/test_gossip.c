@@ -127,6 +127,21 @@ static bool next_packet(struct gossip *gossip, struct gossip_packet *packet)
 	return false;
 }
 
+/* Decodes what node 1 answers to a PING of 'sender'; release it. */
+static void answer_ping(struct gossip *gossip, const struct node *sender,
+			struct gossip_packet *answer)
+{
+	const struct gossip_packet ping = { .sender = sender->id,
+					    .generation = sender->generation,
+					    .kind = GOSSIP_PING,
+					    .sequence = 5,
+					    .target = 1 };
+	const struct gossip_action *ack = find(give_packet(gossip, &ping), GOSSIP_SEND);
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(ack);
+	CU_ASSERT_EQUAL_FATAL(gossip_packet_decode(answer, ack->bytes, ack->size), 0);
+}
+
 static bool has_record_of(const struct gossip_packet *packet, uint64_t id, struct node *node)
 {
 	for (uint32_t i = 0; i < packet->record_count; i++) {
@@ -347,7 +362,7 @@ static void test_records_are_relayed_byte_for_byte(void)
 	size += sizeof(unknown);
 	packet.records[0] = (struct gossip_slice){ bytes, size };
 	give_packet(gossip, &packet);
-	CU_ASSERT_TRUE_FATAL(next_packet(gossip, &packet));
+	answer_ping(gossip, &receiver, &packet);
 	for (uint32_t i = 0; i < packet.record_count; i++)
 		is_relayed |= packet.records[i].size == size &&
 			      memcmp(packet.records[i].bytes, bytes, size) == 0;
@@ -360,6 +375,31 @@ static void test_records_are_relayed_byte_for_byte(void)
 	CU_ASSERT_EQUAL(memcmp(member->record, bytes, size), 0);
 	gossip_destroy(gossip);
 	gossip_destroy(third);
+}
+
+/* Returns whether the answer to a PING of node 2 has that node's own record, which is news. */
+static bool is_told_its_record(enum node_state state)
+{
+	struct gossip *gossip = create_first(1);
+	struct node peer = node_of(2, 200), other = node_of(3, 300);
+	struct gossip_packet packet;
+	bool is_told;
+
+	peer.state = state;
+	give_record(gossip, &peer);
+	give_record(gossip, &other);
+	answer_ping(gossip, &peer, &packet);
+	CU_ASSERT_TRUE(has_record_of(&packet, 3, &other));
+	is_told = has_record_of(&packet, 2, &peer);
+	gossip_packet_release(&packet);
+	gossip_destroy(gossip);
+	return is_told;
+}
+
+static void test_a_member_that_is_alive_is_not_told_its_own_record(void)
+{
+	CU_ASSERT_FALSE(is_told_its_record(NODE_ACTIVE));
+	CU_ASSERT_TRUE(is_told_its_record(NODE_LEFT));
 }
 
 /* ---- packets ---- */
@@ -395,13 +435,9 @@ static void test_a_suspect_hears_of_it_first(void)
 {
 	struct gossip *gossip = create_first(1);
 	struct node peer = node_of(2, 200);
-	struct gossip_packet ping = {
-		.sender = 2, .generation = 200, .kind = GOSSIP_PING, .sequence = 5, .target = 1
-	};
 	struct gossip_packet packet = {
 		.sender = 3, .generation = 1, .kind = GOSSIP_UPDATE, .rumor_count = 1
 	};
-	const struct gossip_action *ack;
 
 	give_record(gossip, &peer);
 	packet.rumors[0] = (struct membership_rumor){ .id = 2,
@@ -413,9 +449,7 @@ static void test_a_suspect_hears_of_it_first(void)
 	give_packet(gossip, &packet);
 	for (uint32_t i = 0; i < 30;
 	     i++) { /* also long after the claim has been told often enough */
-		ack = find(give_packet(gossip, &ping), GOSSIP_SEND);
-		CU_ASSERT_PTR_NOT_NULL_FATAL(ack);
-		CU_ASSERT_EQUAL_FATAL(gossip_packet_decode(&packet, ack->bytes, ack->size), 0);
+		answer_ping(gossip, &peer, &packet);
 		CU_ASSERT_EQUAL(packet.kind, GOSSIP_ACK);
 		CU_ASSERT_TRUE(packet.rumor_count >= 1 && packet.rumors[0].id == 2);
 		gossip_packet_release(&packet);
@@ -755,6 +789,7 @@ int main(void)
 		UNIT_TEST(test_a_joiner_learns_the_clusters_id),
 		UNIT_TEST(test_an_import_is_announced_at_once),
 		UNIT_TEST(test_records_are_relayed_byte_for_byte),
+		UNIT_TEST(test_a_member_that_is_alive_is_not_told_its_own_record),
 		UNIT_TEST(test_packets_keep_their_limit),
 		UNIT_TEST(test_a_suspect_hears_of_it_first),
 		UNIT_TEST(test_packets_of_a_life_that_is_over_are_refused),
