@@ -25,17 +25,6 @@
 	static void name##_scene(struct sim *sim, uint32_t variant __rte_unused)
 #define QUIET_SCENE(name, ...) QUIET_SCENES(name, 1, __VA_ARGS__)
 
-/* Runs event by event until the condition holds, and fails the test if that takes over 'ms'. */
-#define RUN_UNTIL(sim, ms, condition)                                                              \
-	do {                                                                                       \
-		const uint64_t until_us = (sim)->now_us + MS * (ms);                               \
-                                                                                                   \
-		while (!(condition) && (sim)->now_us < until_us &&                                 \
-		       (sim)->history.violation.invariant == 0)                                    \
-			sim_run_for(sim, 1, NULL);                                                 \
-		CU_ASSERT(condition);                                                              \
-	} while (0)
-
 struct quiet_scene {
 	void (*play)(struct sim *sim, uint32_t variant);
 	uint32_t variant;

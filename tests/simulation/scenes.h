@@ -43,4 +43,15 @@ static inline bool has_a_node_left(struct sim *sim)
 	return sim->result->counts.departures > 0;
 }
 
+/* Runs event by event until the condition holds, and fails the test if that takes over 'ms'. */
+#define RUN_UNTIL(sim, ms, condition)                                                              \
+	do {                                                                                       \
+		const uint64_t until_us = (sim)->now_us + MS * (ms);                               \
+                                                                                                   \
+		while (!(condition) && (sim)->now_us < until_us &&                                 \
+		       (sim)->history.violation.invariant == 0)                                    \
+			sim_run_for(sim, 1, NULL);                                                 \
+		CU_ASSERT(condition);                                                              \
+	} while (0)
+
 #endif

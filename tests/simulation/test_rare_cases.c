@@ -232,11 +232,12 @@ SCENE(a_cache_starts_with_the_part_of_its_file_that_fits, WITH_DISKS, .node_coun
 	CU_ASSERT(sim_node_serves(sim->servers[0].node, 0));
 }
 
-static bool has_node_1_an_old_copy(struct sim *sim)
+static bool is_settled_with_an_old_copy(struct sim *sim)
 {
 	const struct replica *replica = migrator_manager(sim->servers[1].node->migrator)->replica;
 
-	return replica && replica->spare.kind == SPARE_OLD && replica_is(replica, MANAGER_IDLE);
+	return replica && replica->spare.kind == SPARE_OLD && replica_is(replica, MANAGER_IDLE) &&
+	       sim_is_settled(sim);
 }
 
 /* The backup returns with fewer slabs than its owner's items come to have sizes. */
@@ -259,8 +260,7 @@ SCENE(a_cluster_settles_with_the_old_copy_of_a_backup_that_is_too_small, .copies
 	CU_ASSERT_EQUAL(sim_count_copies(sim, 0), 2);
 	sim_set_pauses(sim, 100 * MS);
 	set_idle(sim, false);
-	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, has_node_1_an_old_copy));
-	CU_ASSERT(sim_is_settled(sim));
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_settled_with_an_old_copy));
 }
 
 /* One answer tells the client of a newer map and sends it to another node. Its next read may be

@@ -588,7 +588,8 @@ static void expect_last_to_begin_no_copy(struct sim *sim)
 SCENE(a_sick_owner_begins_no_copy, .copies = 2)
 {
 	sim_make_sick(sim, 2, SIM_LOSES_INBOUND);
-	CU_ASSERT(sim_run_for(sim, 15 * SECOND_US, is_last_sick));
+	/* sim_run_for() looks too seldom, because the owner then lets go within milliseconds. */
+	RUN_UNTIL(sim, 15000, is_last_sick(sim));
 	expect_last_to_begin_no_copy(sim);
 }
 
