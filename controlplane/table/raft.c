@@ -316,6 +316,9 @@ static void commit_proposal(struct raft *raft, uint64_t now_ms)
 	commit(raft, &raft->proposal);
 	raft->is_proposing = false;
 	raft->retry_ms = raft->heartbeat_ms;
+	/* The answers are by the places of the former voters, so they do not tell who is silent. */
+	if (!has_same_voters)
+		raft->ask_silent_at_ms = 0;
 	ask_voters(raft, now_ms);
 	if (has_same_voters)
 		raft->is_ready = true;
@@ -524,7 +527,7 @@ static void on_appended(struct raft *raft, uint64_t now_ms, const struct raft_me
 	if (answer->storage_id != appended->from.storage_id)
 		*answer = (struct raft_answer){ .storage_id = appended->from.storage_id };
 	answer->round = appended->round;
-	answer->silent_at_ms = now_ms + RAFT_ELECTION_MS;
+	raft_hear_voter(raft, now_ms, appended->from.node);
 	if (!appended->is_unsaved)
 		answer->saved_round = appended->round;
 	answer->has_accepted |=
@@ -630,6 +633,14 @@ void raft_hear_leader(struct raft *raft, uint64_t now_ms, uint64_t node)
 {
 	if (raft->role <= RAFT_PRE_CANDIDATE && !raft_is_voter(raft))
 		follow(raft, node, now_ms + RAFT_ELECTION_MS);
+}
+
+void raft_hear_voter(struct raft *raft, uint64_t now_ms, uint64_t node)
+{
+	const uint32_t place = raft_voters_find(&raft->saved.base.voters, node);
+
+	if (place < RAFT_VOTER_COUNT_MAX)
+		raft->answers[place].silent_at_ms = now_ms + RAFT_ELECTION_MS;
 }
 
 void raft_hear_end(struct raft *raft, uint64_t now_ms, uint64_t node)

@@ -140,7 +140,7 @@ struct raft_answer {
 	uint64_t round;       /* the highest that it has answered */
 	uint64_t saved_round; /* the highest that it has answered with all its state on disk */
 	bool has_accepted;    /* the proposal */
-	/* From this time on, a leader takes the node for silent, unless it answers again. */
+	/* From this time on, a leader takes the node for silent, unless it is heard again. */
 	uint64_t silent_at_ms;
 };
 
@@ -231,6 +231,9 @@ static inline uint64_t raft_answered_ms(const struct raft *raft)
 {
 	return raft->until_ms - RAFT_ELECTION_MS;
 }
+
+/* The leader has heard from 'node' outside of Raft. If that is a voter, it is not silent. */
+void raft_hear_voter(struct raft *raft, uint64_t now_ms, uint64_t node);
 
 /* Begins that round in a millisecond, instead of with the next heartbeat. */
 static inline void raft_hurry(struct raft *raft, uint64_t now_ms)

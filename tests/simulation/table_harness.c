@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "controlplane/table/table_message.h"
 #include "controlplane/table/voter_spread.h"
 #include "tests/unit/unit.h"
 
@@ -109,7 +110,11 @@ static void send_datagram(struct table_site *from, struct table_site *to, const 
 static void on_send(void *context, uint64_t id, const uint8_t *bytes, size_t size)
 {
 	struct table_site *from = context;
+	struct table_packet packet;
+	struct raft_entry entry;
 
+	from->harness->catch_ups += table_packet_decode(&packet, &entry, bytes, size) == 0 &&
+				    packet.kind == TABLE_COMMITTED;
 	for (struct table_site *to = &from->harness->sites[id - 1]; to; to = to->later)
 		send_datagram(from, to, bytes, size);
 }

@@ -55,6 +55,7 @@ struct table_harness {
 	uint64_t now_us;
 	uint64_t random;
 	uint64_t datagrams;
+	uint64_t catch_ups; /* the datagrams of the kind TABLE_COMMITTED */
 	struct event_heap events;
 	/* The newest entries that were served. */
 	struct partition_entry served[TABLE_HARNESS_PARTITIONS];

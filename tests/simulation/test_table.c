@@ -1009,6 +1009,27 @@ static void the_table_outlives_random_faults(void)
 	CU_ASSERT_TRUE(seeds || eras > 0);
 }
 
+/* The voter is behind at most of its proposals, because their way takes as long as a commit. The
+ * leader sends each commit to every member once anyway, and a few more because datagrams overtake.
+ */
+static void proposals_of_a_voter_cause_no_catch_ups(void)
+{
+	struct table_harness *h = cluster_of(2, 0, true);
+	const uint32_t other = 1 - table_harness_leader(h);
+	uint64_t entries = base_at(h, other)->index;
+
+	h->delay_max_us = 20000;
+	h->catch_ups = 0;
+	for (uint32_t i = 0; i < 1000; i++) {
+		table_harness_write(h, other);
+		table_harness_run(h, 10);
+	}
+	entries = base_at(h, other)->index - entries;
+	printf("# %" PRIu64 " entries, and %" PRIu64 " catch-ups\n", entries, h->catch_ups);
+	CU_ASSERT(entries >= 100 && h->catch_ups < entries * 7 / 4);
+	finish(h);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -1044,6 +1065,7 @@ int main(void)
 		UNIT_TEST(a_minority_serves_when_the_others_are_declared_off_at_any_one_node),
 		UNIT_TEST(a_node_with_an_older_table_does_not_act_on_a_declaration),
 		UNIT_TEST(only_the_node_at_which_all_voters_are_declared_off_goes_on_alone),
+		UNIT_TEST(proposals_of_a_voter_cause_no_catch_ups),
 		UNIT_TEST(the_table_outlives_random_faults),
 		{ NULL, NULL },
 	};

@@ -147,7 +147,8 @@ static void commit_entries(struct leader *leader, uint64_t helper)
 	}
 }
 
-static void a_silent_voter_is_asked_only_at_the_pace_of_heartbeats(void)
+/* Node 2 helps, and node 3 is silent afterwards. */
+static void lead_without_node_3(struct leader *leader)
 {
 	const struct raft_saved saved = {
 		.id = { 1, 11 },
@@ -155,25 +156,61 @@ static void a_silent_voter_is_asked_only_at_the_pace_of_heartbeats(void)
 			  .index = 5,
 			  .voters = { 3, { { 1, 11 }, { 2, 22 }, { 3, 33 } } } },
 	};
-	static struct leader leader = { .now_ms = 5000 };
 
-	raft_init(&leader.raft, leader.now_ms,
-		  &(struct raft_host){ .context = &leader,
+	*leader = (struct leader){ .now_ms = 5000 };
+	raft_init(&leader->raft, leader->now_ms,
+		  &(struct raft_host){ .context = leader,
 				       .send = count_append,
 				       .apply = ignore_entry,
 				       .is_off = is_never_off },
 		  &saved);
-	raft_campaign(&leader.raft, leader.now_ms);
-	agree(&leader, 1, RAFT_VOTED);
-	agree(&leader, 2, RAFT_VOTED);
-	commit_entries(&leader, 2);
+	raft_campaign(&leader->raft, leader->now_ms);
+	agree(leader, 1, RAFT_VOTED);
+	agree(leader, 2, RAFT_VOTED);
+	commit_entries(leader, 2);
 	/* A new leader has not waited for node 3 long enough yet. */
-	CU_ASSERT_TRUE(leader.appends[3] + 1 >= leader.appends[2]);
-	commit_entries(&leader, 2);
+	CU_ASSERT_TRUE(leader->appends[3] + 1 >= leader->appends[2]);
+	commit_entries(leader, 2);
+}
+
+static void a_silent_voter_is_asked_only_at_the_pace_of_heartbeats(void)
+{
+	static struct leader leader;
+
+	lead_without_node_3(&leader);
 	CU_ASSERT_EQUAL(leader.appends[2], 2 * RAFT_ELECTION_MS / 10);
 	CU_ASSERT_EQUAL(leader.appends[3], RAFT_ELECTION_MS / RAFT_HEARTBEAT_MS);
 	commit_entries(&leader, 3);
 	CU_ASSERT_EQUAL(leader.appends[3], 2 * RAFT_ELECTION_MS / 10);
+}
+
+static void a_voter_that_is_heard_again_gets_the_next_round(void)
+{
+	static struct leader leader;
+	uint32_t before;
+
+	lead_without_node_3(&leader);
+	before = leader.appends[3];
+	raft_hear_voter(&leader.raft, leader.now_ms, 3);
+	agree(&leader, 1, RAFT_APPENDED);
+	agree(&leader, 2, RAFT_APPENDED);
+	CU_ASSERT_EQUAL(leader.appends[3], before + 1);
+}
+
+static void a_voter_does_not_inherit_the_silence_of_its_place(void)
+{
+	const struct raft_voters voters = { 3, { { 1, 11 }, { 3, 33 }, { 2, 22 } } };
+	static struct leader leader;
+	uint32_t before;
+
+	lead_without_node_3(&leader);
+	agree(&leader, 1, RAFT_APPENDED);
+	agree(&leader, 2, RAFT_APPENDED);
+	raft_propose(&leader.raft, leader.now_ms, &voters, NULL, 0);
+	before = leader.appends[2];
+	agree(&leader, 1, RAFT_APPENDED);
+	agree(&leader, 2, RAFT_APPENDED);
+	CU_ASSERT_EQUAL(leader.appends[2], before + 1);
 }
 
 int main(void)
@@ -184,6 +221,8 @@ int main(void)
 		UNIT_TEST(no_election_is_won_without_an_answer_when_all_voters_are_off),
 		UNIT_TEST(a_voter_does_not_wait_for_a_candidate_whose_process_has_ended),
 		UNIT_TEST(a_silent_voter_is_asked_only_at_the_pace_of_heartbeats),
+		UNIT_TEST(a_voter_that_is_heard_again_gets_the_next_round),
+		UNIT_TEST(a_voter_does_not_inherit_the_silence_of_its_place),
 		{ NULL, NULL },
 	};
 
