@@ -257,14 +257,24 @@ uint64_t client_handshake_due_us(const struct client_session *session)
 					    MAX(pace->patience_us_min, pace->patience_us_max));
 }
 
+/* An address whose operations another session carries is greeted only now and then. But a search greets
+ * it without a pause, because a change of the cluster needs an unbroken series of a stranger's answers.
+ */
+static bool may_pause(const struct godwit *client, struct client_session *session)
+{
+	if (session->is_wanted && client->fetch.is_wanted)
+		return false;
+	return is_carried(client, session) ? session->hello_count >= CLIENT_LOSSES_SUSPECT
+					   : !is_needed(client, session);
+}
+
 void client_handshake_tick(struct godwit *client, struct client_session *session)
 {
 	if (client->now_us < client_handshake_due_us(session))
 		return;
 	session->is_unreached |= session->state == CLIENT_SESSION_GREETING && !session->boot_id &&
 				 session->hello_count >= CLIENT_LOSSES_SUSPECT;
-	if (is_carried(client, session) ? session->hello_count >= CLIENT_LOSSES_SUSPECT
-					: !is_needed(client, session)) {
+	if (may_pause(client, session)) {
 		session->state = CLIENT_SESSION_IDLE;
 		session->is_renewing = false;
 		session->greet_after_us = client->now_us + GREET_PAUSE_US;

@@ -279,6 +279,34 @@ static void a_new_cluster_at_one_address_is_found_after_a_second(void)
 	}
 }
 
+/* As new pods do, the new node has an address at which the handle has never had a session. */
+static void a_new_cluster_at_a_new_address_of_the_name_is_found(void)
+{
+	static const uint32_t timeouts_ms[] = { 100, 1000, 8000 };
+
+	for (uint32_t i = 0; i < sizeof(timeouts_ms) / sizeof(timeouts_ms[0]); i++) {
+		struct fake_server *fake = fake_server_create(2, 2, 8);
+		struct godwit_options options = GODWIT_OPTIONS_INIT;
+		char seeds[64];
+
+		snprintf(seeds, sizeof(seeds), "cache:%u", fake->base_port);
+		fake->seeds = seeds;
+		fake->tells = true;
+		options.timeout_ms = timeouts_ms[i];
+		give_all_to(fake, 0);
+		CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, &options), GODWIT_OK);
+		CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
+		fake->now_us += 60 * SECOND_US;
+		set_dead(fake, 0, true);
+		replace(fake, 1, OTHER);
+		give_all_to(fake, 1);
+		for (uint32_t k = 0; k < FAKE_NAME_MAX; k++)
+			fake->names[k] = 1;
+		CU_ASSERT(write_until_done(fake, 0, 0) < 3 * SECOND_US + timeouts_ms[i] * 1000);
+		fake_server_destroy(fake);
+	}
+}
+
 static void short_and_rare_calls_find_a_new_cluster(void)
 {
 	struct fake_server *fake = create_anew(3, 100, NULL);
@@ -538,6 +566,7 @@ int main(void)
 		UNIT_TEST(a_restarted_single_node_is_found_at_once),
 		UNIT_TEST(a_new_cluster_at_all_addresses_serves_the_first_call),
 		UNIT_TEST(a_new_cluster_at_one_address_is_found_after_a_second),
+		UNIT_TEST(a_new_cluster_at_a_new_address_of_the_name_is_found),
 		UNIT_TEST(short_and_rare_calls_find_a_new_cluster),
 		UNIT_TEST(a_rival_is_taken_after_ten_seconds),
 		UNIT_TEST(the_old_cluster_gets_no_request_after_a_change),
