@@ -2,6 +2,7 @@
 /* What a shard's room predicts is what happens when the shard is filled. */
 #include "storage/index/room.h"
 
+#include "storage/index/index_buckets.h"
 #include "storage/shard_copy.h"
 #include "tests/unit/storage/shard_fixture.h"
 
@@ -32,7 +33,14 @@ static enum room_limit try(struct room room, uint64_t count)
 	return room_take(&room, room_need_of(count, count * ITEM_BYTES), ROOM_FOR_REFILL);
 }
 
-/* The prediction is made after the first 1,000 items, and has to hold to within 8 %. */
+/* The prediction lets all tables double at their mean fill, so it can miss half of one doubling of the
+ * buckets. That is 5 % of these small items, and twice as much where a bucket has 128 bytes.
+ */
+#define ERROR_PERCENT (3 + 5 * sizeof(struct index_bucket) / 64)
+
+/* The prediction is made after the first 1,000 items, and has to hold to within 8 %. It may promise
+ * ERROR_PERCENT too much for items that nobody has announced.
+ */
 static void expect_limit_of(size_t memory_kb, size_t shared_kb, enum room_limit limit,
 			    bool is_announced)
 {
@@ -56,7 +64,8 @@ static void expect_limit_of(size_t memory_kb, size_t shared_kb, enum room_limit 
 		CU_ASSERT_NOT_EQUAL(try(room, count * 108 / 100), ROOM_NO_LIMIT);
 	} else {
 		CU_ASSERT(bytes > (full.used_bytes - room.used_bytes) * 92 / 100);
-		CU_ASSERT(bytes < (full.used_bytes - room.used_bytes) * 108 / 100);
+		CU_ASSERT(bytes <
+			  (full.used_bytes - room.used_bytes) * (100 + ERROR_PERCENT) / 100);
 	}
 	CU_ASSERT_EQUAL(shard_find_limit(fixture.shard, ROOM_FOR_WRITES), limit);
 	fixture_close(&fixture);
