@@ -151,6 +151,8 @@ static bool open_session(struct godwit *client, struct client_session *session,
 	session->next_sequence = 1;
 	session->oldest_sequence = 1;
 	session->losses_in_row = 0;
+	if (session->is_wanted)
+		client_map_on_found(client, session);
 	session->is_wanted = false;
 	session->is_renewing = false;
 	session->stamp_us = session->hello_first_us;
@@ -281,7 +283,8 @@ void client_handshake_tick(struct godwit *client, struct client_session *session
 		return;
 	}
 	/* A search greets nodes that have ended, too. If that began the next search, they would never end. */
-	if (session->hello_count >= CLIENT_LOSSES_SUSPECT && has_operations(session))
+	if (session->hello_count >= CLIENT_LOSSES_SUSPECT && has_operations(session) &&
+	    !is_carried(client, session))
 		client_map_want(client, NULL, true);
 	if (session->state == CLIENT_SESSION_PROVING && session->hello_count >= PROOF_COUNT_MAX &&
 	    client->now_us - session->hello_first_us >= 2 * session->greeting_us)

@@ -13,6 +13,8 @@
 #define GREETED_AT_ONCE 4u
 /* Intervals without any answer after which names are looked up again. */
 #define SILENT_INTERVALS 6u
+/* A time-out begins a search when no node has replied for so long, not even too late. A search would only add to a node's queue. */
+#define UNSERVED_US 1000000u
 /* Another node than the one that refuses is looked for so many intervals, and not again for so long. */
 #define ELSEWHERE_INTERVALS 5u
 #define ELSEWHERE_PAUSE_US 1000000u
@@ -56,6 +58,23 @@ void client_map_doubt(struct godwit *client, const struct client_session *silent
 {
 	client_map_want(client, NULL, true);
 	note_tried(client, silent);
+}
+
+void client_map_on_timeout(struct godwit *client)
+{
+	if (client->now_us >= client->known.cluster->served_us + UNSERVED_US)
+		client_map_want(client, NULL, true);
+}
+
+void client_map_on_found(struct godwit *client, struct client_session *session)
+{
+	struct client_map_fetch *fetch = &client->fetch;
+
+	if (!fetch->is_forced || fetch->next > 0)
+		return;
+	fetch->prefer = session;
+	fetch->via = NULL;
+	fetch->not_before_us = client->now_us;
 }
 
 void client_map_want_anew(struct godwit *client, struct client_session *session)

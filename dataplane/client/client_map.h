@@ -61,6 +61,16 @@ void client_map_want(struct godwit *client, struct client_session *prefer, bool 
 /* The node of 'silent' does not answer. Each call asks another node for the map, until one knows of a new owner. */
 void client_map_doubt(struct godwit *client, const struct client_session *silent);
 
+/* An operation has timed out. If no node answers at all, this begins a search, because a short time-out can end every request before its
+ * node counts as silent.
+ */
+void client_map_on_timeout(struct godwit *client);
+
+/* A node that was greeted in a search has granted 'session'. It is asked at once unless another node is answering, because the
+ * sessions whose turn it is may all be dead.
+ */
+void client_map_on_found(struct godwit *client, struct client_session *session);
+
 /* Takes the map of 'session', whatever its version: the node is the first one, or was started again. */
 void client_map_want_anew(struct godwit *client, struct client_session *session);
 

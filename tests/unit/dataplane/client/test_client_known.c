@@ -279,30 +279,55 @@ static void a_new_cluster_at_one_address_is_found_after_a_second(void)
 	}
 }
 
-/* As new pods do, the new node has an address at which the handle has never had a session. */
+/* Two nodes with eight sessions end. The name then stands for a third, at whose address the handle has never had one. */
+static struct fake_server *move_away(uint32_t timeout_ms, bool is_created_anew)
+{
+	struct fake_server *fake = fake_server_create(3, 4, 8);
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
+	char seeds[64];
+
+	snprintf(seeds, sizeof(seeds), "cache:%u", fake->base_port);
+	fake->seeds = seeds;
+	fake->tells = true;
+	options.timeout_ms = timeout_ms;
+	for (uint32_t p = 0; p < fake->partition_count; p++)
+		fake->owners[p] = (uint16_t)(p / 4);
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, &options), GODWIT_OK);
+	fake->seeds = NULL;
+	for (uint32_t p = 0; p < fake->partition_count; p++)
+		CU_ASSERT_EQUAL(set_in(fake, p), GODWIT_OK);
+	fake->now_us += 60 * SECOND_US;
+	set_dead(fake, 0, true);
+	set_dead(fake, 1, true);
+	if (is_created_anew)
+		replace(fake, 2, OTHER);
+	give_all_to(fake, 2);
+	for (uint32_t i = 0; i < FAKE_NAME_MAX; i++)
+		fake->names[i] = 2;
+	return fake;
+}
+
+static const uint32_t timeouts_ms[] = { 30, 50, 100, 1000, 8000 };
+
 static void a_new_cluster_at_a_new_address_of_the_name_is_found(void)
 {
-	static const uint32_t timeouts_ms[] = { 100, 1000, 8000 };
-
 	for (uint32_t i = 0; i < sizeof(timeouts_ms) / sizeof(timeouts_ms[0]); i++) {
-		struct fake_server *fake = fake_server_create(2, 2, 8);
-		struct godwit_options options = GODWIT_OPTIONS_INIT;
-		char seeds[64];
+		struct fake_server *fake = move_away(timeouts_ms[i], true);
 
-		snprintf(seeds, sizeof(seeds), "cache:%u", fake->base_port);
-		fake->seeds = seeds;
-		fake->tells = true;
-		options.timeout_ms = timeouts_ms[i];
-		give_all_to(fake, 0);
-		CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, &options), GODWIT_OK);
-		CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
-		fake->now_us += 60 * SECOND_US;
-		set_dead(fake, 0, true);
-		replace(fake, 1, OTHER);
-		give_all_to(fake, 1);
-		for (uint32_t k = 0; k < FAKE_NAME_MAX; k++)
-			fake->names[k] = 1;
-		CU_ASSERT(write_until_done(fake, 0, 0) < 3 * SECOND_US + timeouts_ms[i] * 1000);
+		CU_ASSERT(write_until_done(fake, 0, 0) < 2 * SECOND_US);
+		fake_server_destroy(fake);
+	}
+}
+
+static void rare_calls_find_their_cluster_at_a_new_address_of_the_name(void)
+{
+	for (uint32_t i = 0; i < sizeof(timeouts_ms) / sizeof(timeouts_ms[0]); i++) {
+		struct fake_server *fake = move_away(timeouts_ms[i], false);
+		uint32_t failures = 0;
+
+		for (; failures < 20 && set_in(fake, 0) != GODWIT_OK; failures++)
+			fake->now_us += 60 * SECOND_US;
+		CU_ASSERT(failures <= 3);
 		fake_server_destroy(fake);
 	}
 }
@@ -567,6 +592,7 @@ int main(void)
 		UNIT_TEST(a_new_cluster_at_all_addresses_serves_the_first_call),
 		UNIT_TEST(a_new_cluster_at_one_address_is_found_after_a_second),
 		UNIT_TEST(a_new_cluster_at_a_new_address_of_the_name_is_found),
+		UNIT_TEST(rare_calls_find_their_cluster_at_a_new_address_of_the_name),
 		UNIT_TEST(short_and_rare_calls_find_a_new_cluster),
 		UNIT_TEST(a_rival_is_taken_after_ten_seconds),
 		UNIT_TEST(the_old_cluster_gets_no_request_after_a_change),
