@@ -23,6 +23,17 @@
 	}                                                                                          \
 	static void name##_scene(struct sim *sim)
 
+/* Defines a test whose scene depends on random losses, so that it is judged by many seeds. */
+#define CHANCE_SCENE(name, ...)                                                                    \
+	static void name##_scene(struct sim *sim);                                                 \
+	static void name(void)                                                                     \
+	{                                                                                          \
+		play_by_chance((struct sim_options){ __VA_ARGS__ }, name##_scene);                 \
+	}                                                                                          \
+	static void name##_scene(struct sim *sim)
+
+#define INVARIANT 23u
+
 static const struct sim_layout pair = { .witnesses = 1u << 2 };
 
 static void begin_scene(void *context, struct sim *sim)
@@ -34,16 +45,43 @@ static void begin_scene(void *context, struct sim *sim)
 	(*scene)(sim);
 }
 
+static void complete_options(struct sim_options *options, const struct sim_script *script)
+{
+	options->seed = options->seed ?: 1;
+	options->node_count = options->node_count ?: 3;
+	options->partition_count = 16;
+	options->worker_count = options->worker_count ?: 1;
+	options->faults |= SIM_FAULT_SICK;
+	options->is_every_fault = options->is_auto = true;
+	options->script = script;
+}
+
 static void play(struct sim_options options, void (*scene)(struct sim *sim))
 {
-	options.seed = options.seed ?: 1;
-	options.node_count = options.node_count ?: 3;
-	options.partition_count = 16;
-	options.worker_count = options.worker_count ?: 1;
-	options.faults |= SIM_FAULT_SICK;
-	options.is_every_fault = options.is_auto = true;
-	options.script = &(struct sim_script){ .context = &scene, .run = begin_scene };
+	const struct sim_script script = { .context = &scene, .run = begin_scene };
+
+	complete_options(&options, &script);
 	run(&options);
+}
+
+/* Two of ten seeds may miss what is promised about sick nodes, but none may violate another invariant. */
+static void play_by_chance(struct sim_options options, void (*scene)(struct sim *sim))
+{
+	const struct sim_script script = { .context = &scene, .run = begin_scene };
+	uint32_t misses = 0;
+
+	complete_options(&options, &script);
+	for (options.seed = 1; options.seed <= 10; options.seed++) {
+		struct sim_result result;
+
+		sim_run(&options, &result);
+		if (result.violation.invariant == 0)
+			continue;
+		printf("# seed %" PRIu64 ": %s\n", options.seed, result.violation.story);
+		CU_ASSERT_EQUAL(result.violation.invariant, INVARIANT);
+		misses++;
+	}
+	CU_ASSERT(misses <= 2);
 }
 
 static struct cluster *cluster_at(const struct sim *sim, uint32_t index)
@@ -413,12 +451,14 @@ static void expect_no_new_copy(struct sim *sim, struct sim_sickness sickness, ui
 		sim->servers[i].sickness = sickness;
 	}
 	sick_node_expect_calm(sim, seconds * SECOND_US);
-	for (uint32_t i = 0; i < RTE_DIM(begun); i++)
-		CU_ASSERT_EQUAL(manager_counters(sim->servers[i].node->migrator->manager)->begun,
-				begun[i]);
+	for (uint32_t i = 0; i < RTE_DIM(begun); i++) {
+		if (manager_counters(sim->servers[i].node->migrator->manager)->begun != begun[i])
+			sim_history_violate(&sim->history, INVARIANT, "a new copy begins");
+	}
 }
 
-SCENE(a_few_losses_in_a_row_begin_no_new_copy, .copies = 2)
+/* In about one run of 30, so many losses come in a row that a node seems dead. */
+CHANCE_SCENE(a_few_losses_in_a_row_begin_no_new_copy, .copies = 2)
 {
 	expect_no_new_copy(sim, (struct sim_sickness){ .inbound_percent = 15, .queued_us = 100000 },
 			   120);
@@ -517,12 +557,14 @@ SCENE(a_sick_node_is_one_problem, .copies = 2, .layout = &pair)
 	CU_ASSERT(is_only_problem(sim, "node-1 loses many frames"));
 }
 
-SCENE(a_sick_leader_steps_down, .copies = 2)
+/* In about one run of 20, it takes longer to find out which node loses the frames. */
+CHANCE_SCENE(a_sick_leader_steps_down, .copies = 2)
 {
 	CU_ASSERT_EQUAL(cluster_raft(cluster_at(sim, 1))->leader, sim_node_id(0));
 	sim->servers[0].sickness.inbound_percent = 15;
 	sim_run_for(sim, 15 * SECOND_US, NULL);
-	CU_ASSERT_NOT_EQUAL(cluster_raft(cluster_at(sim, 1))->leader, sim_node_id(0));
+	if (cluster_raft(cluster_at(sim, 1))->leader == sim_node_id(0))
+		sim_history_violate(&sim->history, INVARIANT, "the sick node still leads");
 }
 
 SCENE(a_new_replica_on_a_slow_link_is_kept, .copies = 2)
