@@ -66,11 +66,20 @@ void client_map_on_timeout(struct godwit *client)
 		client_map_want(client, NULL, true);
 }
 
+/* Whether the node that is being asked has sent a page of the map, or has granted or replied lately. */
+static bool is_answering(const struct godwit *client)
+{
+	const struct client_map_fetch *fetch = &client->fetch;
+
+	return fetch->via &&
+	       (fetch->next > 0 || client->now_us < fetch->via->stamp_us + UNSERVED_US);
+}
+
 void client_map_on_found(struct godwit *client, struct client_session *session)
 {
 	struct client_map_fetch *fetch = &client->fetch;
 
-	if (!fetch->is_forced || fetch->next > 0)
+	if (!fetch->is_wanted || is_answering(client))
 		return;
 	fetch->prefer = session;
 	fetch->via = NULL;

@@ -66,7 +66,7 @@ void client_map_doubt(struct godwit *client, const struct client_session *silent
  */
 void client_map_on_timeout(struct godwit *client);
 
-/* A node that was greeted in a search has granted 'session'. It is asked at once unless another node is answering, because the
+/* A node that was greeted for a map has granted 'session'. It is asked at once unless another node is answering, because the
  * sessions whose turn it is may all be dead.
  */
 void client_map_on_found(struct godwit *client, struct client_session *session);

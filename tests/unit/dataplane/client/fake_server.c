@@ -524,7 +524,7 @@ static bool happens(struct fake_server *fake, uint32_t percent)
 static void delay(struct fake_server *fake, struct fake_port *port, bool is_request,
 		  const uint8_t *bytes, size_t size)
 {
-	uint64_t delay_us = fake->round_trip_us ? fake->round_trip_us
+	uint64_t delay_us = fake->round_trip_us ? fake->round_trip_us + port->delay_us
 						: 1 + unit_random(&fake->random) % DELAY_US_MAX;
 	struct fake_delayed *delayed = &fake->delayed[fake->delayed_count];
 

@@ -54,7 +54,8 @@ struct fake_port {
 	struct fake_reply *window;
 	uint64_t requests; /* REQUEST datagrams with a right session */
 	uint64_t hellos;
-	bool is_dead; /* takes everything, answers nothing */
+	uint32_t delay_us; /* is added to the round trip */
+	bool is_dead;      /* takes everything, answers nothing */
 };
 
 struct fake_delayed {

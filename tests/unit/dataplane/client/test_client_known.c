@@ -482,6 +482,68 @@ static void an_idle_handle_follows_the_others_to_new_hosts(void)
 	fake_server_destroy(fake);
 }
 
+/* Another handle is served all the time, so no time-out begins a search. The sessions with the other dead node have no losses. */
+static void short_calls_follow_another_handle_to_new_hosts(void)
+{
+	for (uint32_t partition = 0; partition < 8; partition++) {
+		struct fake_server *fake = fake_server_create(3, 4, 8);
+		struct godwit_options options = GODWIT_OPTIONS_INIT;
+		struct godwit *first, *other;
+		uint32_t failures = 0;
+
+		options.timeout_ms = 30;
+		for (uint32_t p = 0; p < fake->partition_count; p++)
+			fake->owners[p] = (uint16_t)(p / 4);
+		CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, &options), GODWIT_OK);
+		for (uint32_t p = 0; p < fake->partition_count; p++)
+			CU_ASSERT_EQUAL(set_in(fake, p), GODWIT_OK);
+		first = fake_server_switch(fake, NULL);
+		give_all_to(fake, 2);
+		for (uint32_t i = 0; i < 3; i++) {
+			fake->now_us += SECOND_US;
+			CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
+		}
+		set_dead(fake, 0, true);
+		set_dead(fake, 1, true);
+		other = fake_server_switch(fake, first);
+		for (; failures < 100 && set_in(fake, partition) != GODWIT_OK; failures++)
+			other->known.cluster->served_us = fake->now_us;
+		CU_ASSERT(failures <= 5);
+		godwit_close(other);
+		fake_server_destroy(fake);
+	}
+}
+
+static void a_new_handle_asks_only_one_of_its_seeds_for_the_map(void)
+{
+	struct fake_server *fake = fake_server_create(3, 1, 8);
+	char seeds[96];
+
+	snprintf(seeds, sizeof(seeds), "127.0.0.1:%u,127.0.0.2:%u,127.0.0.3:%u", fake->base_port,
+		 fake->base_port, fake->base_port);
+	fake->seeds = seeds;
+	fake->round_trip_us = 1000;
+	fake->ports[1].delay_us = 300;
+	fake->ports[2].delay_us = 450;
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, NULL), GODWIT_OK);
+	CU_ASSERT_EQUAL(fake->map_requests, 1);
+	fake_server_destroy(fake);
+}
+
+/* Such a node is overloaded, and a search would add to its queue. */
+static void timeouts_begin_no_search_while_replies_come_too_late(void)
+{
+	struct fake_server *fake = open_used(3, 30, NULL);
+	const uint64_t map_requests = fake->map_requests;
+
+	CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
+	fake->round_trip_us = 40000;
+	for (uint32_t i = 0; i < 100; i++)
+		CU_ASSERT_NOT_EQUAL(set_in(fake, 0), GODWIT_OK);
+	CU_ASSERT_EQUAL(fake->map_requests, map_requests);
+	fake_server_destroy(fake);
+}
+
 static void the_first_cluster_that_grants_a_session_is_kept(void)
 {
 	struct fake_server *fake = fake_server_create(2, 1, 8);
@@ -603,6 +665,9 @@ int main(void)
 		UNIT_TEST(a_write_in_doubt_is_not_repeated_in_another_cluster),
 		UNIT_TEST(a_client_returns_from_a_stranger_that_refuses_it),
 		UNIT_TEST(a_stranger_beside_a_cluster_that_answers_begins_no_silence),
+		UNIT_TEST(short_calls_follow_another_handle_to_new_hosts),
+		UNIT_TEST(a_new_handle_asks_only_one_of_its_seeds_for_the_map),
+		UNIT_TEST(timeouts_begin_no_search_while_replies_come_too_late),
 		UNIT_TEST(the_first_cluster_that_grants_a_session_is_kept),
 		UNIT_TEST(a_handle_that_is_behind_the_record_does_not_change_the_cluster),
 		UNIT_TEST(a_new_handle_seldom_wakes_while_its_handshake_is_slow),
