@@ -12,15 +12,22 @@
 #define MS UINT64_C(1000)
 #define SECOND_US UINT64_C(1000000)
 
-/* Runs the simulation, and fails the test if an invariant is violated. With STORY=1 it tells all that happens. */
-static inline struct sim_counts run(const struct sim_options *options)
+/* With STORY=1 the simulation tells all that happens. */
+static inline void simulate(const struct sim_options *options, struct sim_result *result)
 {
 	struct sim_options chosen = *options;
-	struct sim_result result;
 
 	if (getenv("STORY"))
 		chosen.story = stdout;
-	sim_run(&chosen, &result);
+	sim_run(&chosen, result);
+}
+
+/* Runs the simulation, and fails the test if an invariant is violated. */
+static inline struct sim_counts run(const struct sim_options *options)
+{
+	struct sim_result result;
+
+	simulate(options, &result);
 	if (result.violation.invariant != 0)
 		printf("seed %" PRIu64 ": invariant %u: %s\n", options->seed,
 		       result.violation.invariant, result.violation.story);

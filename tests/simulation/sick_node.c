@@ -7,7 +7,6 @@
 #include "tests/simulation/sim_state.h"
 
 #define SECOND_US UINT64_C(1000000)
-#define INVARIANT 23u
 #define CLIENT_PAUSE_US 10000u
 #define FRAME_SIZE 1500u
 #define MEASURE_US (3 * SECOND_US)
@@ -36,7 +35,7 @@ void sick_node_prepare(struct sim *sim)
 	/* A new leader moves some replicas once it has heard the sizes of all partitions. */
 	sim_run_for(sim, 16 * SECOND_US, NULL);
 	if (!sim_run_for(sim, 90 * SECOND_US, has_each_a_share))
-		sim_history_violate(&sim->history, INVARIANT,
+		sim_history_violate(&sim->history, SICK_NODE_INVARIANT,
 				    "a healthy node does not get its share");
 	sim->forgives_nothing = true;
 }
@@ -84,9 +83,11 @@ void sick_node_expect_calm(struct sim *sim, uint64_t duration_us)
 	const uint64_t before = digest_entries(sim);
 
 	if (sim_run_for(sim, duration_us, is_any_left_out))
-		sim_history_violate(&sim->history, INVARIANT, "a node is left out without need");
+		sim_history_violate(&sim->history, SICK_NODE_INVARIANT,
+				    "a node is left out without need");
 	if (digest_entries(sim) != before)
-		sim_history_violate(&sim->history, INVARIANT, "a copy that advances is given up");
+		sim_history_violate(&sim->history, SICK_NODE_INVARIANT,
+				    "a copy that advances is given up");
 }
 
 static uint64_t count_answers(const struct sim *sim)
@@ -123,7 +124,7 @@ static void expect_progress(struct sim *sim, uint64_t before)
 
 	sim_tell(sim, "clients got %" PRIu64 " answers, and %" PRIu64 " before", after, before);
 	if (100 * after < RATE_PERCENT * before)
-		sim_history_violate(&sim->history, INVARIANT,
+		sim_history_violate(&sim->history, SICK_NODE_INVARIANT,
 				    "clients of healthy nodes get %" PRIu64
 				    " answers instead of %" PRIu64,
 				    after, before);
@@ -144,7 +145,8 @@ static void stop_victim(struct sim *sim, uint32_t victim, uint64_t before)
 	sim_run_for(sim, sim_below(sim, 10 * SECOND_US), NULL);
 	sim_tell_to_stop(sim, victim, HANDOVER_MS);
 	if (!sim_run_for(sim, STOP_US_MAX, is_any_down))
-		sim_history_violate(&sim->history, INVARIANT, "the sick node does not stop");
+		sim_history_violate(&sim->history, SICK_NODE_INVARIANT,
+				    "the sick node does not stop");
 	sim->servers[victim].is_away = true;
 	sim_run_for(sim, 5 * SECOND_US, NULL);
 	expect_progress(sim, before);
@@ -175,11 +177,13 @@ static void expect_blame(struct sim *sim, uint32_t victim, enum peer_symptom sym
 		if (sickness_of(cluster,
 				membership_find(cluster_members(cluster), sim_node_id(i))) !=
 		    (i == victim ? symptom : PEER_SOUND))
-			sim_history_violate(&sim->history, INVARIANT, "node %u is misjudged", i);
+			sim_history_violate(&sim->history, SICK_NODE_INVARIANT,
+					    "node %u is misjudged", i);
 	}
 	if (cluster_sends_clients_away(sim->servers[victim].node->cluster) !=
 	    (symptom == PEER_LOSSY))
-		sim_history_violate(&sim->history, INVARIANT, "the sick node misleads its clients");
+		sim_history_violate(&sim->history, SICK_NODE_INVARIANT,
+				    "the sick node misleads its clients");
 }
 
 static void run(void *context __rte_unused, struct sim *sim)

@@ -5,6 +5,9 @@
 
 #include "tests/simulation/sim.h"
 
+/* The number of the invariant that says what is promised about sick nodes. */
+#define SICK_NODE_INVARIANT 23u
+
 /* So many successive seeds take each sickness once with a stop of that node, and once without. */
 #define SICK_NODE_COUNT 18u
 

@@ -32,8 +32,6 @@
 	}                                                                                          \
 	static void name##_scene(struct sim *sim)
 
-#define INVARIANT 23u
-
 static const struct sim_layout pair = { .witnesses = 1u << 2 };
 
 static void begin_scene(void *context, struct sim *sim)
@@ -74,11 +72,11 @@ static void play_by_chance(struct sim_options options, void (*scene)(struct sim 
 	for (options.seed = 1; options.seed <= 10; options.seed++) {
 		struct sim_result result;
 
-		sim_run(&options, &result);
+		simulate(&options, &result);
 		if (result.violation.invariant == 0)
 			continue;
 		printf("# seed %" PRIu64 ": %s\n", options.seed, result.violation.story);
-		CU_ASSERT_EQUAL(result.violation.invariant, INVARIANT);
+		CU_ASSERT_EQUAL(result.violation.invariant, SICK_NODE_INVARIANT);
 		misses++;
 	}
 	CU_ASSERT(misses <= 2);
@@ -453,7 +451,8 @@ static void expect_no_new_copy(struct sim *sim, struct sim_sickness sickness, ui
 	sick_node_expect_calm(sim, seconds * SECOND_US);
 	for (uint32_t i = 0; i < RTE_DIM(begun); i++) {
 		if (manager_counters(sim->servers[i].node->migrator->manager)->begun != begun[i])
-			sim_history_violate(&sim->history, INVARIANT, "a new copy begins");
+			sim_history_violate(&sim->history, SICK_NODE_INVARIANT,
+					    "a new copy begins");
 	}
 }
 
@@ -564,7 +563,8 @@ CHANCE_SCENE(a_sick_leader_steps_down, .copies = 2)
 	sim->servers[0].sickness.inbound_percent = 15;
 	sim_run_for(sim, 15 * SECOND_US, NULL);
 	if (cluster_raft(cluster_at(sim, 1))->leader == sim_node_id(0))
-		sim_history_violate(&sim->history, INVARIANT, "the sick node still leads");
+		sim_history_violate(&sim->history, SICK_NODE_INVARIANT,
+				    "the sick node still leads");
 }
 
 SCENE(a_new_replica_on_a_slow_link_is_kept, .copies = 2)
