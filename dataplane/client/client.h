@@ -113,6 +113,14 @@ struct godwit {
 	struct client_operation *spares[CLIENT_SPARES_MAX];
 };
 
+/* Returns how long the present call may last. A handle without a map may still be opening. */
+static inline uint64_t client_call_us(const struct godwit *client)
+{
+	return client->map.partition_count == 0 && client->connect_timeout_us < client->timeout_us
+		       ? client->connect_timeout_us
+		       : client->timeout_us;
+}
+
 static inline bool client_has_time(const struct godwit *client,
 				   const struct client_operation *operation,
 				   struct client_demand demand)

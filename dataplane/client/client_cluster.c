@@ -142,6 +142,24 @@ bool client_cluster_exchange(struct godwit_cluster *cluster, const struct client
 	return true;
 }
 
+void client_cluster_note_silence(struct godwit_cluster *cluster, uint64_t from_us, uint64_t now_us,
+				 struct client_silence *copy)
+{
+	struct client_silence *silence = &cluster->silence;
+
+	if (!try_lock(&cluster->nodes_lock))
+		return;
+	if (cluster->served_us >= silence->first_us)
+		*silence = (struct client_silence){ .first_us = now_us, .counted_us = now_us };
+	from_us = MAX(from_us, silence->counted_us);
+	if (now_us > from_us) {
+		silence->sum_us += now_us - from_us;
+		silence->counted_us = now_us;
+	}
+	*copy = *silence;
+	cluster->nodes_lock = 0;
+}
+
 /* ---- the ticket ---- */
 
 /* Doubles the pause of a handle while another continues the fetch. Hundreds of threads that woke each

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Keeps what all handles of a client know of their cluster: its tag, its nodes and the ticket.
+/* Keeps what all handles of a client know of their cluster: its tag, its nodes, its silence and the ticket.
  *
  * Any thread may call these functions. None of them waits for another thread: a call that finds a
  * lock taken returns false, and the handle tries again in its next turn.
@@ -25,6 +25,16 @@ struct client_nodes {
 	struct node_address addresses[CLIENT_NODES_MAX];
 };
 
+/* This describes the time since the cluster's last answer, in which strangers have answered instead. */
+struct client_silence {
+	/* The first stranger has answered at this time. */
+	uint64_t first_us;
+	/* Handles have asked the cluster in vain for this long. Time between calls does not count. */
+	uint64_t sum_us;
+	/* The sum goes up to this time, so that handles that ask side by side do not count twice. */
+	uint64_t counted_us;
+};
+
 struct godwit_cluster {
 	/* The creator and each handle hold one. */
 	atomic_uint references;
@@ -38,9 +48,12 @@ struct godwit_cluster {
 	_Atomic uint32_t granted_tag;
 	/* The cluster has last answered a handle at about this time. */
 	_Atomic uint64_t served_us;
+	/* A handle has last failed to open at this time. */
+	_Atomic uint64_t unreached_us;
 
 	/* A lock has the id of the process that holds it, or 0. */
 	atomic_int nodes_lock;
+	struct client_silence silence;
 	struct client_nodes nodes;
 	/* This grows with each change of 'nodes'. */
 	_Atomic uint32_t serial;
@@ -63,6 +76,12 @@ uint32_t client_nodes_find(const struct client_nodes *nodes, uint32_t end,
 /* Notes the nodes of 'map' unless that is NULL, and copies the record's nodes and their serial. */
 bool client_cluster_exchange(struct godwit_cluster *cluster, const struct client_map *map,
 			     struct client_nodes *nodes, uint32_t *serial);
+
+/* Notes that a stranger has answered, and that a handle has asked the cluster in vain since 'from_us'.
+ * Copies the silence that all handles have seen, unless the lock is taken.
+ */
+void client_cluster_note_silence(struct godwit_cluster *cluster, uint64_t from_us, uint64_t now_us,
+				 struct client_silence *copy);
 
 /* Renews the shared ticket if that is due, and updates 'login', which is a handle's copy. Returns
  * whether the handle has got a new ticket.

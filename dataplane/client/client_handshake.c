@@ -250,13 +250,14 @@ bool client_session_on_hello_reply(struct godwit *client, struct client_session 
 }
 
 /* Several greetings fit even a short time-out, because a change of the cluster needs several answers in one call. */
-uint64_t client_handshake_due_us(const struct client_session *session)
+uint64_t client_handshake_due_us(const struct godwit *client, const struct client_session *session)
 {
 	const struct client_pace *pace = &session->pace;
 	uint32_t losses = session->hello_count ? session->hello_count - 1 : 0;
 
-	return session->hello_sent_us + MIN(client_pace_patience_us(pace, losses),
-					    MAX(pace->patience_us_min, pace->patience_us_max));
+	return session->hello_sent_us +
+	       MIN(client_pace_patience_us(pace, losses),
+		   MAX(pace->patience_us_min, client_call_us(client) / CLIENT_TRANSMISSIONS_MIN));
 }
 
 /* An address whose operations another session carries is greeted only now and then. But a search greets
@@ -272,7 +273,7 @@ static bool may_pause(const struct godwit *client, struct client_session *sessio
 
 void client_handshake_tick(struct godwit *client, struct client_session *session)
 {
-	if (client->now_us < client_handshake_due_us(session))
+	if (client->now_us < client_handshake_due_us(client, session))
 		return;
 	session->is_unreached |= session->state == CLIENT_SESSION_GREETING && !session->boot_id &&
 				 session->hello_count >= CLIENT_LOSSES_SUSPECT;

@@ -15,6 +15,6 @@ void client_session_activate(struct godwit *client, struct client_session *sessi
 
 /* Repeats or gives up the handshake of 'session', if that is due. */
 void client_handshake_tick(struct godwit *client, struct client_session *session);
-uint64_t client_handshake_due_us(const struct client_session *session);
+uint64_t client_handshake_due_us(const struct godwit *client, const struct client_session *session);
 
 #endif

@@ -45,7 +45,7 @@ static void follow_tag(struct godwit *client)
 		return;
 	known->changed_us = client->now_us;
 	known->has_news = false;
-	known->strangers = (struct client_strangers){ .first_us = 0 };
+	known->strangers = (struct client_strangers){ .last_us = 0 };
 	client_map_want_anew(client, NULL);
 }
 
@@ -132,15 +132,18 @@ static void note_stranger(struct godwit *client, const struct client_session *se
 	const struct node_address first = first_port_of(session, reply);
 	struct client_known *known = &client->known;
 	struct client_strangers *strangers = &known->strangers;
+	uint64_t silent_from_us = client->now_us;
 
-	if (known->cluster->served_us >= strangers->first_us)
-		*strangers = (struct client_strangers){ .first_us = client->now_us };
+	if (known->cluster->served_us >= strangers->silence.first_us)
+		*strangers = (struct client_strangers){ .silence.first_us = client->now_us };
 	/* Silence counts only while the own cluster is being asked, and its answer would be reported. */
 	if (strangers->last_us == 0 || client->now_us > strangers->last_us + pause_us ||
 	    !client->fetch.is_wanted)
 		strangers->asking_us = client->now_us;
 	else if (strangers->last_us >= known->cluster->served_us + CLIENT_REPORT_US)
-		strangers->silent_us += client->now_us - strangers->last_us;
+		silent_from_us = strangers->last_us;
+	client_cluster_note_silence(known->cluster, silent_from_us, client->now_us,
+				    &strangers->silence);
 	strangers->last_us = client->now_us;
 	strangers->address = first;
 	for (uint32_t i = 0; i < known->nodes.count; i++) {
@@ -170,16 +173,16 @@ static bool is_silent_enough(const struct godwit *client, const struct wire_hell
 	const uint64_t silence_us =
 		is_younger || client->seeds.has_names ? SILENCE_US : RIVAL_SILENCE_US;
 
-	return known->strangers.silent_us >= silence_us &&
+	return known->strangers.silence.sum_us >= silence_us &&
 	       client->now_us >=
-		       known->strangers.asking_us + MIN(SILENCE_US, client->timeout_us / 2);
+		       known->strangers.asking_us + MIN(SILENCE_US, client_call_us(client) / 2);
 }
 
 /* A name counts only with the addresses that it has had since the strangers began to answer. */
 static bool is_given(struct godwit *client, const struct client_session *session,
 		     const struct wire_hello_reply *reply)
 {
-	const uint64_t since_us = client->known.strangers.first_us;
+	const uint64_t since_us = client->known.strangers.silence.first_us;
 	struct client_seeds *seeds = &client->seeds;
 
 	if (seeds->has_names && seeds->found_us < since_us &&

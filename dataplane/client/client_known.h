@@ -14,10 +14,9 @@
 
 /* A stranger is a node of another cluster. This describes their answers since the own cluster's last one. */
 struct client_strangers {
-	uint64_t first_us;
+	/* This is a copy from the record, because a handle may be too short-lived or too seldom used. */
+	struct client_silence silence;
 	uint64_t last_us;
-	/* The handle has asked its own cluster in vain for this long. Time between calls does not count. */
-	uint64_t silent_us;
 	/* The handle has asked its own cluster without a pause since this time. */
 	uint64_t asking_us;
 	/* This has a bit for each known node at whose address a stranger has answered. */

@@ -243,11 +243,15 @@ static void greet(struct godwit *client, struct node_address address)
 	client_session_start(client, session);
 }
 
-/* When nobody answers, the nodes may have come back at other addresses. */
+/* When nobody answers, the nodes may have come back at other addresses. A new handle may give up
+ * before it can tell, so it relies on those that have failed before it.
+ */
 static void renew_seeds(struct godwit *client)
 {
+	const struct godwit_cluster *cluster = client->known.cluster;
 	struct client_seeds *seeds = &client->seeds;
 	bool is_silent =
+		cluster->unreached_us > cluster->served_us ||
 		client->now_us - client->heard_us >= SILENT_INTERVALS * client->retry_interval_us;
 
 	if (!seeds->has_names || client->now_us < seeds->look_up_after_us ||

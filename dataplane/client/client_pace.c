@@ -6,15 +6,13 @@
 
 /* The retransmission time-out doubles with each loss, up to 2^3 retry intervals. */
 #define DOUBLINGS_MAX 3u
-/* The wait for a reply is capped so that this many transmissions fit an operation's time-out. */
-#define TRANSMISSIONS_MIN 3u
 
 void client_pace_init(struct client_pace *pace, uint64_t retry_interval_us, uint64_t timeout_us,
 		      uint32_t in_flight_max)
 {
 	*pace = (struct client_pace){
 		.patience_us_min = retry_interval_us,
-		.patience_us_max = timeout_us / TRANSMISSIONS_MIN,
+		.patience_us_max = timeout_us / CLIENT_TRANSMISSIONS_MIN,
 		.window = in_flight_max,
 		.window_max = in_flight_max,
 	};

@@ -12,6 +12,8 @@
  * loss.
  */
 #define CLIENT_WINDOW_MIN 4u
+/* The wait for a reply is capped so that this many transmissions fit an operation's time-out. */
+#define CLIENT_TRANSMISSIONS_MIN 3u
 
 struct client_pace {
 	/* The shortest wait for a reply is the handle's retry_interval_ms. */

@@ -523,7 +523,7 @@ uint64_t client_session_due_us(const struct godwit *client, struct client_sessio
 	if (session->state == CLIENT_SESSION_IDLE && session->queue_count)
 		due_us = MIN(due_us, session->greet_after_us);
 	if (session->state == CLIENT_SESSION_GREETING || session->state == CLIENT_SESSION_PROVING)
-		due_us = MIN(due_us, client_handshake_due_us(session));
+		due_us = MIN(due_us, client_handshake_due_us(client, session));
 	due_us = MIN(due_us, silence_due_us(session));
 	due_us = MIN(due_us, client_path_due_us(session));
 	for (request = TAILQ_FIRST(&session->overtaken); request && has_window(session);

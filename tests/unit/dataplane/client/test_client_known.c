@@ -144,7 +144,7 @@ static void an_idle_hour_is_no_silence(void)
 	set_dead(fake, 1, true);
 	set_dead(fake, 2, true);
 	CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_NO_SERVER);
-	fake->client->known.strangers.silent_us = 10 * SECOND_US;
+	fake->client->known.cluster->silence.sum_us = 10 * SECOND_US;
 	start_us = fake->now_us += 3600 * SECOND_US;
 	CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
 	CU_ASSERT(fake->now_us >= start_us + 200000);
@@ -332,6 +332,81 @@ static void rare_calls_find_their_cluster_at_a_new_address_of_the_name(void)
 	}
 }
 
+/* Opens a handle of the same cluster, and lets it write once. */
+static bool writes_by_new_handle(struct fake_server *fake, uint32_t connect_timeout_ms)
+{
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
+	struct godwit *kept = fake->client;
+	bool has_written;
+
+	options.connect_timeout_ms = connect_timeout_ms;
+	fake->client = NULL;
+	fake_server_turn(fake);
+	fake->received = fake->sent = 0;
+	has_written = client_open_in(&fake->client, kept->known.cluster, &options, &kept->world) ==
+			      GODWIT_OK &&
+		      set_in(fake, 0) == GODWIT_OK;
+	godwit_close(fake->client);
+	fake->client = kept;
+	return has_written;
+}
+
+static void short_lived_handles_find_a_new_cluster_together(void)
+{
+	for (uint32_t timeout_ms = 21; timeout_ms < 4000; timeout_ms += timeout_ms / 8) {
+		struct fake_server *fake = move_away(0, true);
+		const uint64_t start_us = fake->now_us;
+
+		while (!writes_by_new_handle(fake, timeout_ms) &&
+		       fake->now_us < start_us + 3 * SECOND_US)
+			;
+		CU_ASSERT(fake->now_us >= start_us + SECOND_US);
+		CU_ASSERT(fake->now_us < start_us + 3 * SECOND_US);
+		fake_server_destroy(fake);
+	}
+}
+
+static void a_pool_finds_a_new_cluster_as_soon_as_one_handle(void)
+{
+	struct fake_server *fake = open_used(2, 0, "cache");
+	struct godwit *pool[20];
+	uint32_t failures = 0;
+
+	for (uint32_t i = 0; i < sizeof(pool) / sizeof(pool[0]); i++)
+		pool[i] = fake_server_switch(fake, NULL);
+	fake->now_us += 60 * SECOND_US;
+	set_dead(fake, 0, true);
+	replace(fake, 1, OTHER);
+	give_all_to(fake, 1);
+	for (uint32_t i = 0; i < FAKE_NAME_MAX; i++)
+		fake->names[i] = 1;
+	for (uint32_t i = 0; i < sizeof(pool) / sizeof(pool[0]); i++) {
+		pool[i] = fake_server_switch(fake, pool[i]);
+		failures += set_in(fake, 0) != GODWIT_OK;
+	}
+	CU_ASSERT_EQUAL(failures, 1);
+	for (uint32_t i = 0; i < sizeof(pool) / sizeof(pool[0]); i++)
+		godwit_close(pool[i]);
+	fake_server_destroy(fake);
+}
+
+static void silence_counts_once_for_all_handles_and_ends_with_an_answer(void)
+{
+	struct godwit_cluster cluster = { .served_us = 50 };
+	struct client_silence silence;
+
+	client_cluster_note_silence(&cluster, 100, 100, &silence);
+	client_cluster_note_silence(&cluster, 100, 120, &silence);
+	client_cluster_note_silence(&cluster, 110, 130, &silence);
+	client_cluster_note_silence(&cluster, 105, 125, &silence);
+	client_cluster_note_silence(&cluster, 510, 510, &silence);
+	client_cluster_note_silence(&cluster, 500, 520, &silence);
+	CU_ASSERT(silence.first_us == 100 && silence.sum_us == 50);
+	cluster.served_us = 530;
+	client_cluster_note_silence(&cluster, 520, 540, &silence);
+	CU_ASSERT(silence.first_us == 540 && silence.sum_us == 0);
+}
+
 static void short_and_rare_calls_find_a_new_cluster(void)
 {
 	struct fake_server *fake = create_anew(3, 100, NULL);
@@ -340,6 +415,15 @@ static void short_and_rare_calls_find_a_new_cluster(void)
 	give_all_to(fake, 0);
 	CU_ASSERT(write_until_done(fake, 0, 60 * SECOND_US) < 20 * 60 * SECOND_US);
 	fake_server_destroy(fake);
+	for (uint32_t timeout_ms = 21; timeout_ms < 400; timeout_ms += timeout_ms / 8) {
+		uint32_t failed_ms = 0;
+
+		fake = move_away(timeout_ms, true);
+		for (; failed_ms < 2000 && set_in(fake, 0) != GODWIT_OK; failed_ms += timeout_ms)
+			fake->now_us += 3 * SECOND_US;
+		CU_ASSERT(failed_ms < 2000);
+		fake_server_destroy(fake);
+	}
 }
 
 static void a_rival_is_taken_after_ten_seconds(void)
@@ -655,6 +739,9 @@ int main(void)
 		UNIT_TEST(a_new_cluster_at_one_address_is_found_after_a_second),
 		UNIT_TEST(a_new_cluster_at_a_new_address_of_the_name_is_found),
 		UNIT_TEST(rare_calls_find_their_cluster_at_a_new_address_of_the_name),
+		UNIT_TEST(short_lived_handles_find_a_new_cluster_together),
+		UNIT_TEST(a_pool_finds_a_new_cluster_as_soon_as_one_handle),
+		UNIT_TEST(silence_counts_once_for_all_handles_and_ends_with_an_answer),
 		UNIT_TEST(short_and_rare_calls_find_a_new_cluster),
 		UNIT_TEST(a_rival_is_taken_after_ten_seconds),
 		UNIT_TEST(the_old_cluster_gets_no_request_after_a_change),
