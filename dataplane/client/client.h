@@ -69,6 +69,10 @@ struct godwit {
 	struct client_login login;
 	uint32_t greeted;  /* seeds and nodes so far, to go on from there */
 	uint64_t heard_us; /* when a server answered last */
+	/* The handle continues the search of one that has failed to open. */
+	bool is_resumed;
+	/* It greets the known nodes from this one on. */
+	uint32_t greeted_node_first;
 
 	struct client_session *buckets[CLIENT_BUCKET_COUNT]; /* all sessions by address */
 	struct client_session_list active;

@@ -9,6 +9,8 @@
 
 /* A handle that leaves the fetch of a ticket to another looks at it at least this often. */
 #define PAUSE_US_MAX 128000u
+/* A handle takes over no older silence from others, because the cluster may have recovered unnoticed. */
+#define SILENCE_AGE_US_MAX 10000000u
 
 enum godwit_status client_cluster_create(struct godwit_cluster **created, const char *seeds,
 					 struct godwit_security *security,
@@ -142,6 +144,8 @@ bool client_cluster_exchange(struct godwit_cluster *cluster, const struct client
 	return true;
 }
 
+/* ---- a cluster that does not answer ---- */
+
 void client_cluster_note_silence(struct godwit_cluster *cluster, uint64_t from_us, uint64_t now_us,
 				 struct client_silence *copy)
 {
@@ -149,7 +153,8 @@ void client_cluster_note_silence(struct godwit_cluster *cluster, uint64_t from_u
 
 	if (!try_lock(&cluster->nodes_lock))
 		return;
-	if (cluster->served_us >= silence->first_us)
+	if (cluster->served_us >= silence->first_us ||
+	    (copy->sum_us == 0 && now_us > silence->counted_us + SILENCE_AGE_US_MAX))
 		*silence = (struct client_silence){ .first_us = now_us, .counted_us = now_us };
 	from_us = MAX(from_us, silence->counted_us);
 	if (now_us > from_us) {
@@ -158,6 +163,30 @@ void client_cluster_note_silence(struct godwit_cluster *cluster, uint64_t from_u
 	}
 	*copy = *silence;
 	cluster->nodes_lock = 0;
+}
+
+void client_cluster_note_failure(struct godwit_cluster *cluster, const struct client_seeds *seeds,
+				 uint32_t node_next, uint64_t now_us)
+{
+	if (!try_lock(&cluster->nodes_lock))
+		return;
+	cluster->failed_seeds = *seeds;
+	cluster->failed_node_next = node_next;
+	cluster->failed_us = now_us;
+	cluster->nodes_lock = 0;
+}
+
+bool client_cluster_resume(struct godwit_cluster *cluster, struct client_seeds *seeds,
+			   uint32_t *node_next)
+{
+	if (cluster->failed_us <= cluster->served_us || !try_lock(&cluster->nodes_lock))
+		return false;
+	*seeds = cluster->failed_seeds;
+	*node_next = cluster->failed_node_next;
+	cluster->nodes_lock = 0;
+	/* A stranger that answers now must not wait for the pause after another handle's look-up. */
+	seeds->look_up_after_us = 0;
+	return true;
 }
 
 /* ---- the ticket ---- */

@@ -49,11 +49,14 @@ struct godwit_cluster {
 	/* The cluster has last answered a handle at about this time. */
 	_Atomic uint64_t served_us;
 	/* A handle has last failed to open at this time. */
-	_Atomic uint64_t unreached_us;
+	_Atomic uint64_t failed_us;
 
 	/* A lock has the id of the process that holds it, or 0. */
 	atomic_int nodes_lock;
 	struct client_silence silence;
+	/* The next handle goes on with these seeds, and with the node of this number. */
+	struct client_seeds failed_seeds;
+	uint32_t failed_node_next;
 	struct client_nodes nodes;
 	/* This grows with each change of 'nodes'. */
 	_Atomic uint32_t serial;
@@ -78,10 +81,18 @@ bool client_cluster_exchange(struct godwit_cluster *cluster, const struct client
 			     struct client_nodes *nodes, uint32_t *serial);
 
 /* Notes that a stranger has answered, and that a handle has asked the cluster in vain since 'from_us'.
- * Copies the silence that all handles have seen, unless the lock is taken.
+ * Updates 'copy', which is what that handle knows of the silence, unless the lock is taken.
  */
 void client_cluster_note_silence(struct godwit_cluster *cluster, uint64_t from_us, uint64_t now_us,
 				 struct client_silence *copy);
+
+/* Notes how far the search of a handle has got that has failed to open. */
+void client_cluster_note_failure(struct godwit_cluster *cluster, const struct client_seeds *seeds,
+				 uint32_t node_next, uint64_t now_us);
+
+/* Lets a new handle go on where the last one has failed. Returns false if there is nothing to go on with. */
+bool client_cluster_resume(struct godwit_cluster *cluster, struct client_seeds *seeds,
+			   uint32_t *node_next);
 
 /* Renews the shared ticket if that is due, and updates 'login', which is a handle's copy. Returns
  * whether the handle has got a new ticket.

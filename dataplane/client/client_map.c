@@ -243,16 +243,19 @@ static void greet(struct godwit *client, struct node_address address)
 	client_session_start(client, session);
 }
 
-/* When nobody answers, the nodes may have come back at other addresses. A new handle may give up
- * before it can tell, so it relies on those that have failed before it.
- */
+/* A new handle may give up within the usual wait, so it waits less if another has failed before it. */
+static bool is_hurried(const struct godwit *client)
+{
+	return client->is_resumed && client->map.partition_count == 0 && client->seeds.has_names &&
+	       client->now_us >= client->seeds.look_up_after_us;
+}
+
+/* When nobody answers, the nodes may have come back at other addresses. */
 static void renew_seeds(struct godwit *client)
 {
-	const struct godwit_cluster *cluster = client->known.cluster;
 	struct client_seeds *seeds = &client->seeds;
-	bool is_silent =
-		cluster->unreached_us > cluster->served_us ||
-		client->now_us - client->heard_us >= SILENT_INTERVALS * client->retry_interval_us;
+	const uint32_t intervals = is_hurried(client) ? 1 : SILENT_INTERVALS;
+	bool is_silent = client->now_us - client->heard_us >= intervals * client->retry_interval_us;
 
 	if (!seeds->has_names || client->now_us < seeds->look_up_after_us ||
 	    (seeds->address_count && !is_silent))
@@ -271,6 +274,7 @@ static void greet_some(struct godwit *client)
 	client->greeted += GREETED_AT_ONCE;
 	for (uint32_t i = 0; i < GREETED_AT_ONCE && i < client->seeds.address_count; i++)
 		greet(client, client->seeds.addresses[(first + i) % client->seeds.address_count]);
+	first += client->greeted_node_first;
 	for (uint32_t i = 0; i < GREETED_AT_ONCE && i < nodes->count; i++)
 		greet(client, nodes->addresses[(first + i) % nodes->count]);
 }
@@ -322,7 +326,7 @@ static void leave_former_nodes(struct godwit *client)
  */
 static uint64_t search_pause_us(const struct godwit *client)
 {
-	const bool only_waits = client->map.partition_count == 0 &&
+	const bool only_waits = client->map.partition_count == 0 && !is_hurried(client) &&
 				client->seeds.address_count > 0 &&
 				client->greeted >= client->seeds.address_count &&
 				client->greeted >= client->known.nodes.count;

@@ -357,6 +357,7 @@ static void short_lived_handles_find_a_new_cluster_together(void)
 		struct fake_server *fake = move_away(0, true);
 		const uint64_t start_us = fake->now_us;
 
+		fake->round_trip_us = 200;
 		while (!writes_by_new_handle(fake, timeout_ms) &&
 		       fake->now_us < start_us + 3 * SECOND_US)
 			;
@@ -364,6 +365,56 @@ static void short_lived_handles_find_a_new_cluster_together(void)
 		CU_ASSERT(fake->now_us < start_us + 3 * SECOND_US);
 		fake_server_destroy(fake);
 	}
+}
+
+static void a_failed_open_does_not_delay_the_next_at_a_restarted_node(void)
+{
+	struct fake_server *fake = create_anew(1, 0, "cache");
+	uint64_t start_us;
+
+	fake->round_trip_us = 1000;
+	set_dead(fake, 0, true);
+	CU_ASSERT_FALSE(writes_by_new_handle(fake, 300));
+	set_dead(fake, 0, false);
+	start_us = fake->now_us;
+	CU_ASSERT_TRUE(writes_by_new_handle(fake, 300));
+	CU_ASSERT(fake->now_us < start_us + 20000);
+	fake_server_destroy(fake);
+}
+
+/* A stranger has the given address. Of the known nodes, only the last one answers. */
+static void short_lived_handles_greet_all_nodes_before_they_take_a_stranger(void)
+{
+	struct fake_server *fake = open_used(2, 0, "cache");
+	struct client_nodes *nodes = &fake->client->known.cluster->nodes;
+	uint32_t failures = 0;
+
+	nodes->addresses[CLIENT_NODES_MAX - 1] = nodes->addresses[1];
+	for (uint32_t i = 1; i < CLIENT_NODES_MAX - 1; i++)
+		nodes->addresses[i] = fake->ports[1].address;
+	nodes->count = nodes->end = CLIENT_NODES_MAX;
+	replace(fake, 0, OTHER);
+	give_all_to(fake, 1);
+	while (failures < 100 && !writes_by_new_handle(fake, 30))
+		failures++;
+	CU_ASSERT(failures > 0 && failures < 10);
+	CU_ASSERT_EQUAL(requests_at(fake, 0), 0);
+	fake_server_destroy(fake);
+}
+
+/* The cluster has recovered from a long outage unnoticed. An hour later it pauses for 5 s. */
+static void a_new_handle_takes_over_no_old_silence(void)
+{
+	struct fake_server *fake = open_used(3, 0, NULL);
+
+	replace(fake, 0, OTHER);
+	set_dead(fake, 1, true);
+	set_dead(fake, 2, true);
+	CU_ASSERT_FALSE(writes_by_new_handle(fake, 9000));
+	fake->now_us += 3600 * SECOND_US;
+	CU_ASSERT_FALSE(writes_by_new_handle(fake, 5000));
+	CU_ASSERT_EQUAL(fake->client->known.cluster->tag, fake->cluster_tags[1]);
+	fake_server_destroy(fake);
 }
 
 static void a_pool_finds_a_new_cluster_as_soon_as_one_handle(void)
@@ -393,7 +444,7 @@ static void a_pool_finds_a_new_cluster_as_soon_as_one_handle(void)
 static void silence_counts_once_for_all_handles_and_ends_with_an_answer(void)
 {
 	struct godwit_cluster cluster = { .served_us = 50 };
-	struct client_silence silence;
+	struct client_silence silence = { 0 };
 
 	client_cluster_note_silence(&cluster, 100, 100, &silence);
 	client_cluster_note_silence(&cluster, 100, 120, &silence);
@@ -740,6 +791,9 @@ int main(void)
 		UNIT_TEST(a_new_cluster_at_a_new_address_of_the_name_is_found),
 		UNIT_TEST(rare_calls_find_their_cluster_at_a_new_address_of_the_name),
 		UNIT_TEST(short_lived_handles_find_a_new_cluster_together),
+		UNIT_TEST(a_failed_open_does_not_delay_the_next_at_a_restarted_node),
+		UNIT_TEST(short_lived_handles_greet_all_nodes_before_they_take_a_stranger),
+		UNIT_TEST(a_new_handle_takes_over_no_old_silence),
 		UNIT_TEST(a_pool_finds_a_new_cluster_as_soon_as_one_handle),
 		UNIT_TEST(silence_counts_once_for_all_handles_and_ends_with_an_answer),
 		UNIT_TEST(short_and_rare_calls_find_a_new_cluster),
