@@ -71,11 +71,13 @@ static bool read_replies(const struct client_request *request, uint8_t op_count,
 /* Returns whether the node could not parse the datagram. It then sends one reply with opcode 0. */
 static bool is_refused_whole(uint8_t op_count, const uint8_t *body, size_t body_size)
 {
+	const uint8_t *end = body + body_size;
 	struct wire_reply_op reply;
 
-	return op_count == 1 &&
-	       wire_reply_op_read(body, body + body_size, &reply) == body + body_size &&
-	       reply.opcode == 0 && reply.status == WIRE_BAD_REQUEST;
+	if (op_count != 1)
+		return false;
+	body = wire_reply_op_read(body, end, &reply);
+	return body && body == end && reply.opcode == 0 && reply.status == WIRE_BAD_REQUEST;
 }
 
 static uint64_t age_us_of(const struct godwit *client, const struct client_operation *operation)
