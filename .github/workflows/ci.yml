@@ -29,9 +29,19 @@ jobs:
           fetch-depth: 0 # `make lint` asks the history which files are new, and the tests build earlier releases
       - name: Let root use the checkout of the runner's user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Install GCC 16, which Debian lacks
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          environment-name: gcc
+          create-args: -c conda-forge gcc=16
+          init-shell: none
+      - name: Let it use Debian's headers and libraries
+        run: |
+          printf '#!/bin/sh\nexec %s/envs/gcc/bin/gcc --sysroot=/ "$@"\n' "$MAMBA_ROOT_PREFIX" >/usr/local/bin/gcc
+          chmod 755 /usr/local/bin/gcc
       - run: .ci/run
 
-  # Lint's verdicts go by the versions of Debian 12's tools, so Debian 13 builds with both compilers, and runs the demo.
+  # Lint's verdicts go by the versions of Debian 12's tools, so Debian 13 builds with its own two compilers, and runs the demo.
   debian-13:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -42,10 +52,10 @@ jobs:
       - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates clang git make
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: make demo
+      - run: make CC=gcc demo
       - run: make CC=clang BUILD=build/clang
 
-  # These systems build and run the unit tests. Their newer compilers may warn of more, which is no error here.
+  # These systems build and run the unit tests. Their own compilers may warn of more, which is no error here.
   other-systems:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -67,4 +77,4 @@ jobs:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make deps
-      - run: make WERROR= install unit
+      - run: make CC=gcc WERROR= install unit

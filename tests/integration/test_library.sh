@@ -153,6 +153,9 @@ test_programs_outside_the_tree_build_and_run() {
 			built=$((built + 1))
 		done
 	done
+	# The tests' PATH has Debian's compilers first. This one has built the library.
+	# shellcheck disable=SC2086 # it may have options
+	build_and_run $CC "$WORK/program.c" -std=c2x -pedantic
 	for compiler in g++ clang++; do
 		command -v $compiler >/dev/null || continue
 		build_and_run $compiler "$WORK/program.cc" -std=c++11 -pedantic

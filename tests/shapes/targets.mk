@@ -32,4 +32,4 @@ $(BUILD)/tests/shapes/memif_cable: $(BUILD)/obj/tests/shapes/memif_cable.o $(LIB
 $(BUILD)/tests/shapes/hanging_disk.so $(BUILD)/tests/shapes/stock_buffers.so $(BUILD)/tests/card/mock_cpus.so: $(BUILD)/%.so: %.c
 	@mkdir -p $(@D)
 	$(call say,CC,$<)
-	$(Q)$(CC) -std=gnu11 -O1 $(WARNINGS) -shared -fPIC -o $@ $<
+	$(Q)$(CC) $(STANDARD) -O1 $(WARNINGS) -shared -fPIC -o $@ $<

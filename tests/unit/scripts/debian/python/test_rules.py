@@ -36,7 +36,7 @@ class Rules(unittest.TestCase):
         # dh exports the flags of dpkg-buildflags, as this variable does.
         packaged = commands("-f", "scripts/debian/rules", "DPKG_EXPORT_BUILDFLAGS=1", *machine, f"MAKE=make {GOALS}",
                             "override_dh_auto_build")
-        self.assertEqual(re.findall(r" -O\w*", packaged), re.findall(r" -O\w*", commands(*GOALS.split())))
+        self.assertEqual(re.findall(r" -O\w*", packaged), re.findall(r" -O\w*", commands("CC=gcc", *GOALS.split())))
         for flag in "-fstack-protector-strong", "-D_FORTIFY_SOURCE=", "-z,relro", "-z,now":
             self.assertIn(flag, packaged)
 
