@@ -164,6 +164,7 @@ has_items() {
 
 # The snapshots have only items that were deleted since, and know nothing of the flush that is due.
 test_a_crash_during_a_wait_keeps_what_was_done_before_the_stop() {
+	prefer_this_case # The items must be back before the flush is due.
 	production_form --set cluster.away_ms=5m
 	store_items 5000
 	ctl a snapshot save >"$WORK/output" 2>&1

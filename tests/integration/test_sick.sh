@@ -50,6 +50,7 @@ measure() {
 }
 
 begin() {
+	prefer_this_case
 	production_form "$@"
 	store_sizes a
 	: >"$WORK/rates"
