@@ -71,8 +71,8 @@ struct godwit {
 	uint64_t heard_us; /* when a server answered last */
 	/* The handle continues the search of one that has failed to open. */
 	bool is_resumed;
-	/* It greets the known nodes from this one on. */
-	uint32_t greeted_node_first;
+	/* It greets the seeds and the known nodes from this position on. */
+	uint32_t greeted_first;
 
 	struct client_session *buckets[CLIENT_BUCKET_COUNT]; /* all sessions by address */
 	struct client_session_list active;

@@ -9,8 +9,10 @@
 
 /* A handle that leaves the fetch of a ticket to another looks at it at least this often. */
 #define PAUSE_US_MAX 128000u
-/* A handle takes over no older silence from others, because the cluster may have recovered unnoticed. */
-#define SILENCE_AGE_US_MAX 10000000u
+/* A handle takes over no older silence from others, because the cluster may have recovered unnoticed.
+ * The limit is longer than the usual pauses of a program that tries to connect again.
+ */
+#define SILENCE_AGE_US_MAX 600000000u
 
 enum godwit_status client_cluster_create(struct godwit_cluster **created, const char *seeds,
 					 struct godwit_security *security,
@@ -166,23 +168,23 @@ void client_cluster_note_silence(struct godwit_cluster *cluster, uint64_t from_u
 }
 
 void client_cluster_note_failure(struct godwit_cluster *cluster, const struct client_seeds *seeds,
-				 uint32_t node_next, uint64_t now_us)
+				 uint32_t next, uint64_t now_us)
 {
 	if (!try_lock(&cluster->nodes_lock))
 		return;
 	cluster->failed_seeds = *seeds;
-	cluster->failed_node_next = node_next;
+	cluster->failed_next = next;
 	cluster->failed_us = now_us;
 	cluster->nodes_lock = 0;
 }
 
 bool client_cluster_resume(struct godwit_cluster *cluster, struct client_seeds *seeds,
-			   uint32_t *node_next)
+			   uint32_t *next)
 {
 	if (cluster->failed_us <= cluster->served_us || !try_lock(&cluster->nodes_lock))
 		return false;
 	*seeds = cluster->failed_seeds;
-	*node_next = cluster->failed_node_next;
+	*next = cluster->failed_next;
 	cluster->nodes_lock = 0;
 	/* A stranger that answers now must not wait for the pause after another handle's look-up. */
 	seeds->look_up_after_us = 0;

@@ -54,9 +54,9 @@ struct godwit_cluster {
 	/* A lock has the id of the process that holds it, or 0. */
 	atomic_int nodes_lock;
 	struct client_silence silence;
-	/* The next handle goes on with these seeds, and with the node of this number. */
+	/* The next handle goes on with these seeds, and greets from this position on. */
 	struct client_seeds failed_seeds;
-	uint32_t failed_node_next;
+	uint32_t failed_next;
 	struct client_nodes nodes;
 	/* This grows with each change of 'nodes'. */
 	_Atomic uint32_t serial;
@@ -88,11 +88,11 @@ void client_cluster_note_silence(struct godwit_cluster *cluster, uint64_t from_u
 
 /* Notes how far the search of a handle has got that has failed to open. */
 void client_cluster_note_failure(struct godwit_cluster *cluster, const struct client_seeds *seeds,
-				 uint32_t node_next, uint64_t now_us);
+				 uint32_t next, uint64_t now_us);
 
 /* Lets a new handle go on where the last one has failed. Returns false if there is nothing to go on with. */
 bool client_cluster_resume(struct godwit_cluster *cluster, struct client_seeds *seeds,
-			   uint32_t *node_next);
+			   uint32_t *next);
 
 /* Renews the shared ticket if that is due, and updates 'login', which is a handle's copy. Returns
  * whether the handle has got a new ticket.

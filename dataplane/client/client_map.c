@@ -268,15 +268,19 @@ static void renew_seeds(struct godwit *client)
 static void greet_some(struct godwit *client)
 {
 	const struct client_nodes *nodes = &client->known.nodes;
-	uint32_t first = client->greeted;
+	uint32_t first = client->greeted_first + client->greeted;
 
 	renew_seeds(client);
 	client->greeted += GREETED_AT_ONCE;
 	for (uint32_t i = 0; i < GREETED_AT_ONCE && i < client->seeds.address_count; i++)
 		greet(client, client->seeds.addresses[(first + i) % client->seeds.address_count]);
-	first += client->greeted_node_first;
 	for (uint32_t i = 0; i < GREETED_AT_ONCE && i < nodes->count; i++)
 		greet(client, nodes->addresses[(first + i) % nodes->count]);
+}
+
+uint32_t client_map_greeting_next(const struct godwit *client)
+{
+	return client->greeted_first + MAX(client->greeted, 2 * GREETED_AT_ONCE) - GREETED_AT_ONCE;
 }
 
 /* All nodes with a session have been tried. The map of a minority names no others any more, but earlier maps did. A search that

@@ -383,7 +383,7 @@ static void a_failed_open_does_not_delay_the_next_at_a_restarted_node(void)
 }
 
 /* A stranger has the given address. Of the known nodes, only the last one answers. */
-static void short_lived_handles_greet_all_nodes_before_they_take_a_stranger(void)
+static void greet_all_nodes_with(uint32_t timeout_ms)
 {
 	struct fake_server *fake = open_used(2, 0, "cache");
 	struct client_nodes *nodes = &fake->client->known.cluster->nodes;
@@ -395,10 +395,67 @@ static void short_lived_handles_greet_all_nodes_before_they_take_a_stranger(void
 	nodes->count = nodes->end = CLIENT_NODES_MAX;
 	replace(fake, 0, OTHER);
 	give_all_to(fake, 1);
-	while (failures < 100 && !writes_by_new_handle(fake, 30))
+	fake->round_trip_us = 200;
+	while (failures < 100 && !writes_by_new_handle(fake, timeout_ms))
 		failures++;
-	CU_ASSERT(failures > 0 && failures < 10);
+	CU_ASSERT(failures > 0 && failures < CLIENT_NODES_MAX / 4);
 	CU_ASSERT_EQUAL(requests_at(fake, 0), 0);
+	fake_server_destroy(fake);
+}
+
+static void short_lived_handles_greet_all_nodes_before_they_take_a_stranger(void)
+{
+	for (uint32_t timeout_ms = 10; timeout_ms <= 100; timeout_ms += 5)
+		greet_all_nodes_with(timeout_ms);
+}
+
+/* The twelve given addresses are the workers of three nodes. One node lives, and the record knows of none. */
+static void short_lived_handles_greet_all_seeds(void)
+{
+	for (uint16_t live = 0; live < 3; live++) {
+		for (uint32_t timeout_ms = 10; timeout_ms <= 60; timeout_ms += 10) {
+			struct fake_server *fake = fake_server_create(3, 4, 8);
+			struct client_nodes *nodes;
+			uint32_t failures = 0;
+			char seeds[256];
+			int size = 0;
+
+			for (uint32_t i = 0; i < 12; i++)
+				size += sprintf(seeds + size, "%s127.0.0.%u:%u", i ? "," : "",
+						1 + i / 4, fake->base_port + i % 4);
+			for (uint32_t node = 0; node < 3; node++)
+				set_dead(fake, node, node != live);
+			give_all_to(fake, live);
+			fake->seeds = seeds;
+			fake->round_trip_us = 200;
+			CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, NULL), GODWIT_OK);
+			nodes = &fake->client->known.cluster->nodes;
+			nodes->count = nodes->end = 0;
+			fake->now_us += 60 * SECOND_US;
+			while (failures < 10 && !writes_by_new_handle(fake, timeout_ms))
+				failures++;
+			CU_ASSERT(failures < 4);
+			fake_server_destroy(fake);
+		}
+	}
+}
+
+/* Each handle lives for 3 s, and a stranger that ran beside the cluster is taken after 10 s. */
+static void handles_that_open_a_minute_apart_add_up_their_silence(void)
+{
+	struct fake_server *fake = open_used(3, 0, NULL);
+	uint32_t failures = 0;
+
+	replace(fake, 0, OTHER);
+	set_dead(fake, 1, true);
+	set_dead(fake, 2, true);
+	CU_ASSERT_FALSE(writes_by_new_handle(fake, 3000));
+	give_all_to(fake, 0);
+	do
+		fake->now_us += 60 * SECOND_US;
+	while (!writes_by_new_handle(fake, 3000) && ++failures < 10);
+	CU_ASSERT(failures > 0 && failures < 4);
+	CU_ASSERT_EQUAL(fake->client->known.cluster->tag, OTHER);
 	fake_server_destroy(fake);
 }
 
@@ -793,6 +850,8 @@ int main(void)
 		UNIT_TEST(short_lived_handles_find_a_new_cluster_together),
 		UNIT_TEST(a_failed_open_does_not_delay_the_next_at_a_restarted_node),
 		UNIT_TEST(short_lived_handles_greet_all_nodes_before_they_take_a_stranger),
+		UNIT_TEST(short_lived_handles_greet_all_seeds),
+		UNIT_TEST(handles_that_open_a_minute_apart_add_up_their_silence),
 		UNIT_TEST(a_new_handle_takes_over_no_old_silence),
 		UNIT_TEST(a_pool_finds_a_new_cluster_as_soon_as_one_handle),
 		UNIT_TEST(silence_counts_once_for_all_handles_and_ends_with_an_answer),
