@@ -115,14 +115,14 @@ fake() {
 
 # plan_with_gcc VERSION [ARGUMENT...]: prints make's exit code for one object, if gcc claims to have that version.
 plan_with_gcc() {
-	fake gcc "[ \"\$1\" != -dumpversion ] || exec echo $1; exec $CC \"\$@\""
+	fake gcc "[ \"\$1\" != -dumpversion ] || exec echo $1; PATH='$PATH' exec $CC \"\$@\""
 	code_of env -i -C "$TOP" PATH="$WORK/fakes:$PATH" make -n BUILD="$WORK/build" "$WORK/build/obj/storage/shard.o" "${@:2}"
 }
 
 test_an_old_gcc_builds_only_if_it_is_named() {
 	mkdir "$WORK/fakes"
 	expect_equal "exit code with GCC 15" "$(plan_with_gcc 15.2.0)" 2
-	expect_match "hint" "$(cat "$WORK/output")" "needs GCC 16 or later, and gcc is 15.2.0.*export CC=gcc"
+	expect_match "hint" "$(cat "$WORK/output")" "needs GCC 16 or later, and gcc is 15.2.0.*add CC=gcc"
 	expect_equal "exit code with that compiler named" "$(plan_with_gcc 15.2.0 CC=gcc)" 0
 	expect_equal "exit code with GCC 16" "$(plan_with_gcc 16)" 0
 	expect_match "the standard" "$(cat "$WORK/output")" 'gcc -std=gnu2[3x] '
