@@ -8,7 +8,8 @@
 # shellcheck source=tests/integration/production_lib.sh
 . "$TOP/tests/integration/production_lib.sh"
 
-export NODE_PATH=$BUILD/clients/node_modules
+# This folder has a link to the Node.js that npm has installed the libraries for. It may be newer than the one in /usr/bin.
+export NODE_PATH=$BUILD/clients/node_modules PATH=$BUILD/clients/bin:$PATH
 PRODUCTION_SUBJECT=
 
 # init_files --store|--cache: afterwards clients find CA, LOGIN and SECRET in their environment, and trust that CA.

@@ -37,7 +37,8 @@ const jobs = {
 	node_redis: async () => transact(await nodeRedis()),
 	ioredis: () => transact(ioredis()),
 	async connect_redis() {
-		const sessions = new (require("connect-redis").RedisStore)({ client: await nodeRedis() });
+		// It exports itself only to import, which ignores NODE_PATH.
+		const sessions = new (require(`${process.env.NODE_PATH}/connect-redis`).RedisStore)({ client: await nodeRedis() });
 		return async (key) => {
 			await sessions.set(key, { cookie: {}, key });
 			await sessions.touch(key, { cookie: {} });
@@ -84,7 +85,7 @@ const jobs = {
 		};
 	},
 	memjs: () => store(require("memjs").Client.create(servers, failover), (found) => found.value?.toString()),
-	keyv_memcache: () => store(new (require("keyv").Keyv)(new (require("@keyv/memcache").KeyvMemcache)(servers, failover)).on("error", () => {})),
+	keyv_memcache: () => store(new (require("keyv").Keyv)(new (require("@keyv/memcache").KeyvMemcache)(servers)).on("error", () => {})),
 };
 
 (async () => {

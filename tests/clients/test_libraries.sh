@@ -84,7 +84,8 @@ test_libraries_for_memcached_go_on_after_a_death() {
 	start_balancer 11211
 	start_jobs 50 $list rb dalli
 	start_jobs 50 $list py django_pymemcache
-	start_jobs 50 $list js memjs keyv_memcache
+	start_jobs 50 $list js memjs
+	start_jobs 50 127.0.0.1:16000 js keyv_memcache
 	start_jobs 50 127.0.0.1:16000 py django_pylibmc bmemcached
 	start_jobs 1 127.0.0.1:16000 php memcached_sessions memcache_sessions memcached_symfony memcached_laravel
 	move_and_kill "${STARTED[@]}"
