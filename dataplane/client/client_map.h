@@ -95,12 +95,12 @@ bool client_map_on_reply(struct godwit *client, struct client_session *session,
 
 /* Asks, asks again, or asks another. */
 void client_map_tick(struct godwit *client);
+uint64_t client_map_due_us(const struct godwit *client);
 
 /* Returns the position from which the next handle should greet, if this one has failed to open. That repeats the
  * last round, whose answers may have had no time to come, unless it was the only one.
  */
 uint32_t client_map_greeting_next(const struct godwit *client);
-uint64_t client_map_due_us(const struct godwit *client);
 
 /* The session to send 'operation' to: where a server sent it, or by the map. NULL: no map, or no
  * memory.
