@@ -40,6 +40,7 @@ form_of_two_kinds() {
 }
 
 test_libraries_for_redis_work_on_one_node() {
+	prefer_this_case # The libraries have their default timeouts.
 	init_files --cache
 	member 1 --set cluster.expect=1 --set cluster.join=127.0.0.1:7800
 	wait_until 60 has_share n1
@@ -51,6 +52,7 @@ test_libraries_for_redis_work_on_one_node() {
 }
 
 test_libraries_for_redis_work_through_moves_and_a_death() {
+	prefer_this_case # The libraries have their default timeouts.
 	init_files --store
 	form_of_two_kinds
 	start_balancer 6380
@@ -77,6 +79,7 @@ test_marked_errors_tell_php_at_once_that_its_exec_has_failed() {
 
 # A library with a list of servers takes some failures before it skips a dead one. Most of these libraries have no TLS.
 test_libraries_for_memcached_go_on_after_a_death() {
+	prefer_this_case # The libraries have their default timeouts.
 	local list=127.0.0.1:11211,127.0.0.2:11211,127.0.0.3:11211
 	init_files --store
 	open_in_clear memcached.listen 11211
