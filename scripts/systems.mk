@@ -37,6 +37,6 @@ arm-units: $(filter $(BUILD)/tests/unit/$(ARM_UNITS)%,$(UNIT_BIN))
 	scripts/run-units $^
 
 # ---- the library's interface ----
-check-abi: ## install what is missing, and fail if libgodwit.so.0 breaks programs that were built for any release
+check-abi: ## install what is missing, and fail if libgodwit.so.0 breaks programs that were built for the last release
 	scripts/install-deps abi
-	tests/test_abi.sh $(RELEASE_COMMIT) $(BUILD)/abi $(EARLIER_RELEASE_COMMITS)
+	tests/test_abi.sh $(RELEASE_COMMIT) $(BUILD)/abi

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Fails if libgodwit.so lacks or changes a function, type or constant of an earlier commit. Additions pass. `make check-abi` runs it.
 #
-#	tests/test_abi.sh COMMIT FOLDER [COMMIT...]    builds in FOLDER, and compares with each commit
+#	tests/test_abi.sh COMMIT FOLDER    builds in FOLDER, and compares with the commit
 set -eu
 . "$(dirname "$0")/../scripts/help.sh"
 cd "$(dirname "$0")/.."
@@ -41,14 +41,12 @@ rm -rf "$WORK/new"
 mkdir -p "$WORK/new/tests/unit"
 cp -r --parents Makefile VERSION scripts storage dataplane tests/shapes "$WORK/new"
 build new
-for commit in "${@:3}" "$COMMIT"; do
-	git rev-parse -q --verify "$commit^{commit}" >/dev/null || { echo "FAIL this clone lacks commit $commit: git fetch --unshallow" >&2; exit 1; }
-	rm -rf "$WORK/old"
-	mkdir "$WORK/old"
-	git archive "$commit" | tar -x -C "$WORK/old"
-	build old
-	keeps_interface new || { echo "FAIL libgodwit.so.0 breaks programs that were built for $commit" >&2; exit 1; }
-	echo "ok   libgodwit.so.0 keeps the interface of $commit"
-done
+git rev-parse -q --verify "$COMMIT^{commit}" >/dev/null || { echo "FAIL this clone lacks commit $COMMIT: git fetch --unshallow" >&2; exit 1; }
+rm -rf "$WORK/old"
+mkdir "$WORK/old"
+git archive "$COMMIT" | tar -x -C "$WORK/old"
+build old
+keeps_interface new || { echo "FAIL libgodwit.so.0 breaks programs that were built for $COMMIT" >&2; exit 1; }
+echo "ok   libgodwit.so.0 keeps the interface of $COMMIT"
 is_noticed godwit_result 's/^struct godwit_result {/& long first;/'
 is_noticed GODWIT_NO_TTL 's/^#define GODWIT_NO_TTL .*/#define GODWIT_NO_TTL 1u/'

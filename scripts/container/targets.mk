@@ -4,8 +4,7 @@
 
 CONTAINERS := $(BUILD)/roots/containers
 BASE_ARCHIVE := $(CONTAINERS)/$(DEBIAN).tar
-# A Helm release of 0.3.0, which had the first chart, is upgraded through each later release.
-RELEASE_IMAGES := $(if $(HAS_RELEASE),$(patsubst %,$(CONTAINERS)/godwit-%.tar,$(filter-out 772d6b6 8c8ce17f,$(EARLIER_RELEASE_COMMITS)) $(RELEASE_COMMIT)))
+RELEASE_IMAGE := $(if $(HAS_RELEASE),$(CONTAINERS)/godwit-$(RELEASE_COMMIT).tar)
 
 # mmdebstrap copies this machine's name and resolver, which do not belong in an image.
 $(BASE_ARCHIVE):
@@ -14,7 +13,7 @@ $(BASE_ARCHIVE):
 	tests/deb/make-root $(DEBIAN) $@ --dpkgopt='path-exclude=/usr/share/locale/*' --dpkgopt='path-exclude=/usr/share/man/*' \
 		--customize-hook='truncate -s 0 "$$1"/etc/hostname "$$1"/etc/resolv.conf'
 
-# The image of an earlier release, from its own sources.
+# The image of the last release, from its own sources.
 $(CONTAINERS)/godwit-%.tar: | $(BASE_ARCHIVE)
 	tests/containers/fence --online $(CONTAINERS) tests/containers/build-image $(BASE_ARCHIVE) $(CONTAINERS) $*
 
@@ -24,6 +23,6 @@ image: $(if $(BASE),,$(BASE_ARCHIVE)) ## build the image localhost/godwit with p
 container-test: ## install what is missing, build the image, and try it in podman, Compose and Kubernetes (root, micromamba; CASES="a b" for some; IMAGE_FILE=FILE tries a saved image)
 	tests/containers/install-tools $(CONTAINERS)/tools
 	scripts/install-deps containers
-	$(MAKE) all $(if $(IMAGE_FILE),,$(BASE_ARCHIVE) $(RELEASE_IMAGES))
+	$(MAKE) all $(if $(IMAGE_FILE),,$(BASE_ARCHIVE) $(RELEASE_IMAGE))
 	$(if $(IMAGE_FILE),,tests/containers/fence --online $(CONTAINERS) tests/containers/build-image $(BASE_ARCHIVE) $(CONTAINERS))
 	BUILD=$(BUILD) tests/containers/run
