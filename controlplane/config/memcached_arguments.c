@@ -113,7 +113,7 @@ static void take_port(struct translation *t, const char *value)
 
 static bool is_guarded(const struct translation *t)
 {
-	return t->options->memcached_allow.count > 0 || t->options->memcached_password_file[0];
+	return t->options->tcp_allow.count > 0 || t->options->tcp_password_file[0];
 }
 
 /* Files of memcached often name IPv6 addresses that the host lacks. Such an address must not keep the node from starting. */
@@ -169,9 +169,9 @@ static void take_mask(struct translation *t, const char *value)
 	if (!is_number(value, "01234567", 4))
 		refuse(t, "-a", "expected an octal mode, such as 0770");
 	else if (!(mask & 020))
-		put(t, "memcached.socket_mode", "owner");
+		put(t, "tcp.socket_mode", "owner");
 	else
-		put(t, "memcached.socket_mode", mask & 02 ? "all" : "group");
+		put(t, "tcp.socket_mode", mask & 02 ? "all" : "group");
 }
 
 /* It is meant, so it has no line: see apply_mode(). */
@@ -196,7 +196,7 @@ static void take_idle(struct translation *t, const char *seconds)
 	char time[32];
 
 	snprintf(time, sizeof(time), "%.20ss", seconds);
-	put(t, "memcached.idle_ms", strcmp(seconds, "0") == 0 ? "none" : time);
+	put(t, "tcp.idle_ms", strcmp(seconds, "0") == 0 ? "none" : time);
 }
 
 static void take_extended(struct translation *t, const char *value)
@@ -237,12 +237,12 @@ static const struct argument {
 	{ 'M', false, "disable-evictions", .take = take_no_eviction },
 	{ 'U', true, "udp-port", .take = take_udp },
 	{ 'o', true, "extended", .take = take_extended },
-	{ 'c', true, "conn-limit", .key = "memcached.connections" },
+	{ 'c', true, "conn-limit", .key = "tcp.connections" },
 	{ 't', true, "threads", .key = "data.workers" },
 	{ 'I', true, "max-item-size", .key = "storage.value_size_max" },
-	{ 'Y', true, "auth-file", .key = "memcached.password_file" },
-	{ 'F', false, "disable-flush-all", .key = "memcached.flush_all", .text = "off" },
-	{ 'X', false, "disable-dumping", .key = "memcached.list_keys", .text = "off" },
+	{ 'Y', true, "auth-file", .key = "tcp.password_file" },
+	{ 'F', false, "disable-flush-all", .key = "tcp.flush_all", .text = "off" },
+	{ 'X', false, "disable-dumping", .key = "tcp.list_keys", .text = "off" },
 	{ 'L', false, "enable-largepages", .key = "storage.huge_pages", .text = "auto" },
 	{ 'W', false, "disable-watch", .ignored = "there is no watch command" },
 	{ 'd', false, "daemon", .ignored = "godwitd stays in the foreground; run it as a service" },
@@ -412,7 +412,7 @@ static void choose_address(struct translation *t)
 	if (!is_guarded(t))
 		tell(t, "-l", " is missing",
 		     "the node listens on 127.0.0.1; for other hosts add --set "
-		     "memcached.allow=NETWORKS");
+		     "tcp.allow=NETWORKS");
 }
 
 static void put_listen(struct translation *t)
@@ -432,7 +432,7 @@ static void put_listen(struct translation *t)
 		choose_address(t);
 	for (const char *item; t->addresses[0] && (item = strsep(&rest, ",")) != NULL;) {
 		if (item[0] == '[' && strncmp(item, "[::1]", 5) != 0 && !is_guarded(t))
-			ignore(t, item, "an address that is not loopback needs memcached.allow");
+			ignore(t, item, "an address that is not loopback needs tcp.allow");
 		else
 			append(t, list, item,
 			       strchr(item, ':') && item[strlen(item) - 1] != ']' ? NULL : t->port);
@@ -456,9 +456,9 @@ int memcached_arguments_apply(const struct memcached_arguments *arguments, struc
 		put(&t, "storage.eviction", "on");
 		put(&t, "storage.snapshot", "none");
 	}
-	put_default(&t, "memcached.socket_mode", "owner");
+	put_default(&t, "tcp.socket_mode", "owner");
 	put_default(&t, "storage.memory", "64M");
-	put_default(&t, "memcached.connections", "1024");
+	put_default(&t, "tcp.connections", "1024");
 	put_default(&t, "data.idle", "adaptive");
 	options_use_sockets(options);
 	if (arguments->path)
@@ -469,7 +469,7 @@ int memcached_arguments_apply(const struct memcached_arguments *arguments, struc
 	t.origin = whole;
 	if (t.has_mistake)
 		return -EINVAL;
-	if (t.path[0] || options->memcached_password_file[0])
+	if (t.path[0] || options->tcp_password_file[0])
 		tell(&t, t.path[0] ? "-s" : "-Y", " guards memcached's protocol alone",
 		     "users of this host also reach the items by the data port and admin.listen");
 	put_listen(&t);

@@ -36,7 +36,6 @@ struct option_word {
 /* One row of the table. */
 struct option {
 	const char *key; /* "data.port.kind" */
-	const char *new_key; /* not NULL: the row is only an older name of that option */
 	enum option_type type;
 	size_t offset; /* in struct options */
 	size_t size;   /* there; option_value_size() of the type */

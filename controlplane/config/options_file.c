@@ -23,7 +23,6 @@ struct reading {
 	FILE *errors;
 	yaml_document_t *document;
 	uint32_t mistakes;
-	const char *text; /* the whole file */
 };
 
 __attribute__((format(printf, 4, 5))) static void mistake(struct reading *reading, size_t line,
@@ -90,17 +89,6 @@ static enum option_form form_of(const yaml_node_t *node)
 	return node->end_mark.line > node->start_mark.line ? OPTION_FORM_FOLDED : OPTION_FORM_PLAIN;
 }
 
-/* godwitctl init ends a line with this comment if scripts for an earlier release may add its key. */
-static bool is_overridable(const struct reading *reading, size_t line)
-{
-	static const char mark[] = " # overridable";
-	const char *at = reading->text;
-
-	for (; *at && line > 1; at++)
-		line -= *at == '\n';
-	return memmem(at, strcspn(at, "\r\n"), mark, strlen(mark)) != NULL;
-}
-
 static void read_option(struct reading *reading, const char *key, size_t line,
 			const yaml_node_t *node)
 {
@@ -108,9 +96,8 @@ static void read_option(struct reading *reading, const char *key, size_t line,
 	char expected[OPTION_EXPECTED_SIZE], list[LIST_SIZE];
 	const char *text = list;
 
-	if (before.source == reading->path && !is_overridable(reading, before.line)) {
-		if (!is_overridable(reading, line))
-			mistake(reading, line, key, "given twice, first in line %u", before.line);
+	if (before.source == reading->path) {
+		mistake(reading, line, key, "given twice, first in line %u", before.line);
 		return;
 	}
 	if (node->type == YAML_SCALAR_NODE) {
@@ -283,7 +270,6 @@ static void read_file(struct reading *reading, FILE *file)
 	unsigned char *text = calloc(1, FILE_SIZE_MAX + 1);
 	size_t size = text ? fread(text, 1, FILE_SIZE_MAX + 1, file) : 0;
 
-	reading->text = (const char *)text;
 	if (!text)
 		mistake(reading, 1, "", "out of memory");
 	else if (ferror(file))
@@ -301,7 +287,7 @@ static void read_file(struct reading *reading, FILE *file)
 int options_load(struct options *options, const char *path, FILE *errors)
 {
 	yaml_document_t document;
-	struct reading reading = { options, path, errors, &document, 0, NULL };
+	struct reading reading = { options, path, errors, &document, 0 };
 	FILE *file = pipe_copy_fopen(path);
 	int first = file ? getc(file) : EOF; /* a directory opens, but cannot be read */
 

@@ -132,7 +132,7 @@ static const char *advice(int error)
 static int open_socket(struct front_daemon *daemon, struct option_door door,
 		       const struct option_listener *listener, char *error, size_t error_size)
 {
-	uint32_t mode = daemon->options.options->memcached_socket_mode;
+	uint32_t mode = daemon->options.options->tcp_socket_mode;
 	bool is_path = listener->endpoint.port == 0;
 	int fd = is_path ? socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)
 			 : node_address_socket(&listener->endpoint, SOCK_STREAM | SOCK_NONBLOCK);
@@ -196,19 +196,19 @@ static uint32_t connections_max(const struct options *options, const struct log 
 {
 	uint64_t kept = options_listener_count(options) +
 			dataplane_front_descriptors(options->data_workers,
-						    options_memcached_threads(options),
+						    options_tcp_threads(options),
 						    options_front_has_tls(options));
 	struct rlimit files;
 	uint64_t left;
 
 	if (getrlimit(RLIMIT_NOFILE, &files) != 0)
-		return options->memcached_connections;
+		return options->tcp_connections;
 	for (int fd = 0; fd < (int)MIN(files.rlim_cur, DESCRIPTORS_COUNTED); fd++)
 		kept += fcntl(fd, F_GETFD) >= 0;
 	left = files.rlim_cur - MIN(kept, files.rlim_cur);
 	left -= MIN(left, listener_reserve(files.rlim_cur));
-	if (left >= options->memcached_connections)
-		return options->memcached_connections;
+	if (left >= options->tcp_connections)
+		return options->tcp_connections;
 	left = MAX(left, 1);
 	log_warning(log, "memcached",
 		    "takes fewer connections than tcp.connections, because this process may "
@@ -216,7 +216,7 @@ static uint32_t connections_max(const struct options *options, const struct log 
 		    "--ulimit nofile)",
 		    "connections=%" PRIu64 " files=%" PRIu64 " files_needed=%" PRIu64, left,
 		    (uint64_t)files.rlim_cur,
-		    options->memcached_connections + kept + listener_reserve(UINT64_MAX));
+		    options->tcp_connections + kept + listener_reserve(UINT64_MAX));
 	return (uint32_t)left;
 }
 
@@ -244,9 +244,9 @@ static void list_servers(char text[FRONT_SERVERS_SIZE], const struct option_endp
 
 static void make_settings(struct front_settings *settings, const struct options *options)
 {
-	settings->forbids_flush = !options->memcached_flush_all;
+	settings->forbids_flush = !options->tcp_flush_all;
 	settings->uses_ring = options->tcp_io_uring;
-	settings->forbids_listing = !options->memcached_list_keys;
+	settings->forbids_listing = !options->tcp_list_keys;
 	settings->orders_connection[DIALECT_MEMCACHED] = options->tcp_order != OPTION_ORDER_KEY;
 	settings->orders_connection[DIALECT_RESP] = options->tcp_order == OPTION_ORDER_CONNECTION;
 	settings->evicts = options->storage_eviction != EVICTION_NONE;
@@ -269,8 +269,8 @@ static void make_settings(struct front_settings *settings, const struct options 
 
 static uint32_t wait_ms_of(const struct options *options)
 {
-	if (options->memcached_wait_ms != OPTION_AUTO)
-		return options->memcached_wait_ms;
+	if (options->tcp_wait_ms != OPTION_AUTO)
+		return options->tcp_wait_ms;
 	return options->storage_mode == OPTION_MODE_CACHE ? CACHE_WAIT_MS : 0;
 }
 
@@ -279,10 +279,10 @@ static void make_options(struct dataplane_front_options *made, const struct opti
 {
 	memset(made, 0, sizeof(*made));
 	made->limits = (struct front_limits){
-		.idle_ms = options->memcached_idle_ms,
+		.idle_ms = options->tcp_idle_ms,
 		.wait_ms = wait_ms_of(options),
 		.line_size_max = options->memcached_line_size,
-		.output_size_max = (uint32_t)options->memcached_unread_size,
+		.output_size_max = (uint32_t)options->tcp_unread_size,
 	};
 	make_settings(&made->settings, options);
 	made->serves_resp = options_serve_resp(options);
@@ -295,8 +295,8 @@ static void make_options(struct dataplane_front_options *made, const struct opti
 					       ? options->storage_mode == OPTION_MODE_CACHE
 					       : options->resp_several_keys == OPTION_PERMISSION_ON,
 	};
-	made->networks.count = options->memcached_allow.count;
-	memcpy(made->networks.items, options->memcached_allow.items,
+	made->networks.count = options->tcp_allow.count;
+	memcpy(made->networks.items, options->tcp_allow.items,
 	       made->networks.count * sizeof(made->networks.items[0]));
 }
 

@@ -82,7 +82,7 @@ int secrets_reload_give_keys(struct secrets_reload *reload, bool is_first)
 static int read_users(struct secrets_reload *reload, uint32_t ms_max, char *error)
 {
 	const struct options *options = reload->options;
-	bool has_passwords = options->memcached_password_file[0] && options_listener_count(options);
+	bool has_passwords = options->tcp_password_file[0] && options_listener_count(options);
 	struct users *users;
 	int result;
 
@@ -92,7 +92,7 @@ static int read_users(struct secrets_reload *reload, uint32_t ms_max, char *erro
 	users = users_create();
 	result = users ? 0 : -ENOMEM;
 	if (result == 0 && has_passwords)
-		result = memcached_users_read(users, options->memcached_password_file, ms_max,
+		result = memcached_users_read(users, options->tcp_password_file, ms_max,
 					      reload->log, error, CLUSTER_ERROR_SIZE);
 	if (result == 0 && options->users_file[0])
 		result = users_file_read(users, options->users_file, options_guests(options),
@@ -230,7 +230,7 @@ static const struct {
 } files[] = {
 	{ offsetof(struct options, cluster_key_file), SECRET_KEYS },
 	{ offsetof(struct options, admin_token_file), SECRET_TOKEN },
-	{ offsetof(struct options, memcached_password_file), SECRET_USERS },
+	{ offsetof(struct options, tcp_password_file), SECRET_USERS },
 	{ offsetof(struct options, users_file), SECRET_USERS },
 	{ offsetof(struct options, tls_certificate_file), SECRET_TLS },
 	{ offsetof(struct options, tls_key_file), SECRET_TLS },

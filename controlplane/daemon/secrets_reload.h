@@ -63,7 +63,7 @@ struct secrets_reload {
 int secrets_reload_open(struct secrets_reload *reload, char *error);
 void secrets_reload_close(struct secrets_reload *reload);
 
-/* Lets 'admin' judge by the users, unless they all come from memcached.password_file, which is not for HTTP. Accepts NULL. */
+/* Lets 'admin' judge by the users, unless they all come from tcp.password_file, which is not for HTTP. Accepts NULL. */
 void secrets_reload_give_users(const struct secrets_reload *reload, struct admin_http *admin);
 
 /* Gives the data plane the users and the cluster's keys, if those have changed since it got them, or with 'is_first'. 0 or -ENOMEM. */

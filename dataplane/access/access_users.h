@@ -36,7 +36,7 @@ enum user_proof_kind {
 	 * name.
 	 */
 	USER_BY_CERTIFICATE,
-	/* The client has shown a "name password" of memcached.password_file. The proof is its hash.
+	/* The client has shown a "name password" of tcp.password_file. The proof is its hash.
 	 */
 	USER_BY_PASSWORD,
 };
@@ -58,7 +58,7 @@ struct user {
 	/* The proof is a secret, and a later user of the set has the same name and another secret. */
 	bool has_old_secret;
 	uint8_t prefix_count;
-	/* This is the user's name. It is empty for a user from memcached.password_file. */
+	/* This is the user's name. It is empty for a user from tcp.password_file. */
 	char name[USER_NAME_SIZE_MAX + 1];
 	struct user_prefix {
 		uint8_t size;

@@ -86,7 +86,7 @@ def measure(bench: Kernel, server: Server, name: str, load: Load) -> float:
 
 
 def node(bench: Kernel, section: str = "memcached") -> Server:
-    options = {"data.port.kind": "socket", "data.address": "127.0.0.1/8", "storage.memory": "1G", "memcached.threads": 0,
+    options = {"data.port.kind": "socket", "data.address": "127.0.0.1/8", "storage.memory": "1G", "tcp.threads": 0,
                f"{section}.listen": f"127.0.0.1:{MEMCACHED_PORT}"}
     server = godwitd(bench.folder, bench.run.node_build, options, bench.on_server)
     server.ready = lambda _: is_listening(MEMCACHED_PORT)

@@ -104,7 +104,7 @@ def measure_memif(run: Run, copies: int) -> dict[str, float]:
     with run.folder() as folder:
         ports = [{"data.port.kind": "memif", "data.port.device": folder / "memif.sock", "data.port.role": role, "data.idle": "spin",
                   "data.address": f"10.77.0.{2 + number}/24"} for number, role in enumerate(("server", "client"))]
-        ports[0] |= {"memcached.listen": f"127.0.0.1:{MEMCACHED_PORT}", "memcached.threads": 0}
+        ports[0] |= {"memcached.listen": f"127.0.0.1:{MEMCACHED_PORT}", "tcp.threads": 0}
         with cluster(run, folder, copies, ports, owners=1):
             deadline = time.monotonic() + SETTLE_S_MAX
             while not is_listening(MEMCACHED_PORT) and time.monotonic() < deadline:

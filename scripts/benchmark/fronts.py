@@ -49,7 +49,7 @@ def cluster(bench: Kernel, nodes: int, workers: int) -> Iterator[None]:
         for number in range(1, nodes + 1):
             host = f"127.0.0.{number}"
             options = {"node.name": f"n{number}", "data.port.kind": "socket", "data.address": f"{host}/8", "data.workers": workers,
-                       "data.idle": "adaptive", "memcached.threads": 0, "resp.listen": f"{host}:{MEMCACHED_PORT}",
+                       "data.idle": "adaptive", "tcp.threads": 0, "resp.listen": f"{host}:{MEMCACHED_PORT}",
                        "admin.listen": f"{host}:7780", "cluster.listen": f"{host}:7800", "cluster.insecure_bus": "on",
                        **({"cluster.bootstrap": "on"} if number == 1 else {"cluster.join": "127.0.0.1:7800"})}
             stack.enter_context(godwitd(stack.enter_context(bench.run.folder()), bench.run.node_build, options))

@@ -40,7 +40,7 @@ WORKERS = {"data.workers": 4}
 SHAPES = {
     "alone": Shape(),
     "alone_4_workers": Shape(options=WORKERS),
-    "alone_2_memcached_threads": Shape(options={"memcached.listen": f"127.0.0.1:{MEMCACHED_PORT}", "memcached.threads": 2}),
+    "alone_2_memcached_threads": Shape(options={"memcached.listen": f"127.0.0.1:{MEMCACHED_PORT}", "tcp.threads": 2}),
     "alone_snapshot": Shape(options={"storage.snapshot": "{folder}/snapshot"}),
     "alone_af_packet": Shape("af_packet"),
     "alone_tap": Shape("tap"),

@@ -83,7 +83,7 @@ def server_of(run: Run, folder: pathlib.Path, name: str, limit_mb: int, option: 
     """With one thread that serves, and otherwise as it comes."""
     if name == GODWIT:
         options = {**SOCKET_PORT, "storage.mode": "cache", option: f"{limit_mb}M", "storage.huge_pages": "off",
-                   "memcached.listen": f"127.0.0.1:{MEMCACHED_PORT}", "memcached.threads": 0, **run.node_options}
+                   "memcached.listen": f"127.0.0.1:{MEMCACHED_PORT}", "tcp.threads": 0, **run.node_options}
         server = godwitd(folder, run.node_build, options)
         server.ready = lambda _: is_listening(MEMCACHED_PORT)
         return server

@@ -49,7 +49,7 @@ def resp_over_tls(bench: Kernel, server: Server, files: pathlib.Path, name: str)
 
 
 def node_over_tls(bench: Kernel, files: pathlib.Path) -> float:
-    options = {**SOCKET_PORT, **tls_options(files), "storage.memory": "1G", "memcached.threads": 0,
+    options = {**SOCKET_PORT, **tls_options(files), "storage.memory": "1G", "tcp.threads": 0,
                "resp.tls_listen": f"127.0.0.1:{MEMCACHED_PORT}"}
     server = godwitd(bench.folder, bench.run.node_build, options, bench.on_server)
     server.ready = lambda _: is_listening(MEMCACHED_PORT)

@@ -14,4 +14,6 @@ resp:
 
 memcached:
   listen: "[::]:11211"
-  allow: ["0.0.0.0/0", "::/0"] # also for Redis clients
+
+tcp:
+  allow: ["0.0.0.0/0", "::/0"]

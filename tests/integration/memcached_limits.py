@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Clients that do wrong: each harms itself alone.
 
-    memcached_limits.py HOST:PORT         a node with storage.memory 64M, and memcached.connections 20, unread_size 64K, line_size 512
-    memcached_limits.py HOST:PORT idle    a node with memcached.idle_ms 2000
+    memcached_limits.py HOST:PORT         a node with storage.memory 64M, and tcp.connections 20, unread_size 64K, line_size 512
+    memcached_limits.py HOST:PORT idle    a node with tcp.idle_ms 2000
 """
 import socket
 import sys

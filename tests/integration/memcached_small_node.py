@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Replies that wait on a small node: one client may have all that its limit allows, and who reads nothing harms nobody else.
 
-    memcached_small_node.py HOST     a node with storage.memory 32M, and memcached.threads 1, unread_size 4M
+    memcached_small_node.py HOST     a node with storage.memory 32M, and tcp.threads 1, unread_size 4M
 """
 import socket
 import sys

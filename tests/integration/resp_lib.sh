@@ -28,7 +28,7 @@ resp_node() {
 resp_cluster() {
 	net_create a
 	resp_node 1 --set cluster.copies=2 "$@"
-	resp_node 2 --set cluster.copies=2 --set memcached.threads=1 "$@"
+	resp_node 2 --set cluster.copies=2 --set tcp.threads=1 "$@"
 	resp_node 3 --set cluster.copies=2 "$@"
 	wait_until 20 has_share n3
 	wait_until 60 is_safe

@@ -51,7 +51,7 @@ test_far_nodes_get_their_share() {
 }
 
 test_the_checks_hold_through_moves_and_a_death() {
-	PRODUCTION_DELAY_US=500 production_form --set data.workers=2 --set memcached.threads=1
+	PRODUCTION_DELAY_US=500 production_form --set data.workers=2 --set tcp.threads=1
 	begin_checks 10.77.0.1,10.77.0.2 "${ALL[@]}"
 	move_partitions
 	wait_until 60 are_well a b c

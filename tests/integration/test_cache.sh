@@ -11,10 +11,10 @@
 
 # cache_form PARTITIONS [ARGUMENT...]: until each node has its share. A busy machine can delay a healthy node beyond the default wait_ms, which would count as a miss.
 cache_form() {
-	local options=(--set storage.mode=cache --set memcached.wait_ms=6000 --set storage.partitions="$1" "${@:2}")
+	local options=(--set storage.mode=cache --set tcp.wait_ms=6000 --set storage.partitions="$1" "${@:2}")
 	net_create a
 	memcached_node 1 "${options[@]}"
-	memcached_node 2 "${options[@]}" --set memcached.threads=1
+	memcached_node 2 "${options[@]}" --set tcp.threads=1
 	memcached_node 3 "${options[@]}"
 	wait_until 20 is_shared "$1"
 }

@@ -58,7 +58,7 @@ test_check_config_refuses_what_would_not_start() {
 	check_refuses 'a worker .* has the same address' "${sockets[@]}" --set cluster.listen=127.0.0.1:7701 --set data.workers=2
 	check_refuses 'admin.listen has the same address' --set memcached.listen=127.0.0.1:7780
 	check_refuses 'exists and is no socket' --set "memcached.listen=$WORK"
-	FILES=128 check_refuses 'may open only 128 files' --set memcached.listen=127.0.0.1:11211 --set memcached.threads=63
+	FILES=128 check_refuses 'may open only 128 files' --set memcached.listen=127.0.0.1:11211 --set tcp.threads=63
 	FILES=128 check_refuses 'may open only 128 files' --set data.workers=32
 	expect_equal "exit code of the start" "$(code_of in_net a prlimit --nofile=128 "$GODWITD" --set data.workers=32)" 1
 	expect_match "message" "$(cat "$WORK/output")" 'may open only 128 files'

@@ -35,7 +35,7 @@ kill_at_once() {
 
 test_items_of_every_kind_survive_the_loss_of_a_zone() {
 	cluster_net_create a b c d w
-	cluster_found a "${COPIES[@]}" --set cluster.zone=east --set memcached.threads=2
+	cluster_found a "${COPIES[@]}" --set cluster.zone=east --set tcp.threads=2
 	cluster_launch b "${COPIES[@]}" --set cluster.zone=east
 	wait_until 20 has_copies a 2 # all in one zone at first
 	cluster_launch c "${COPIES[@]}" --set cluster.zone=west --set data.workers=2

@@ -21,7 +21,7 @@ test_threads_and_workers_hit_as_often_as_one_worker() {
 	local shape hits one=
 	net_create a
 	for shape in 1/0 1/2 2/0 4/1; do
-		cache_node 1 --set cluster.bootstrap=on --set data.workers="${shape%/*}" --set memcached.threads="${shape#*/}"
+		cache_node 1 --set cluster.bootstrap=on --set data.workers="${shape%/*}" --set tcp.threads="${shape#*/}"
 		hits=$(load hits)
 		node_stop a/1
 		rm "$WORK/a.1.log"

@@ -39,7 +39,7 @@ test_a_full_node_restarts_after_first_times_to_live() {
 }
 
 test_a_full_cluster_keeps_what_it_has() {
-	PRODUCTION_PLAIN=1 PRODUCTION_DELAY_US=500 production_form --set storage.memory=16M --set memcached.allow=127.0.0.0/8
+	PRODUCTION_PLAIN=1 PRODUCTION_DELAY_US=500 production_form --set storage.memory=16M --set tcp.allow=127.0.0.0/8
 	renew a "$(data_address a)"
 	has_copies a 2 || fail "a backup has given up a copy"
 }

@@ -34,7 +34,7 @@ start_with_memcached() {
 
 test_a_node_on_sockets_sleeps_and_is_woken() {
 	net_create a
-	start_with_memcached "${SOCKET[@]}" --set memcached.threads=1
+	start_with_memcached "${SOCKET[@]}" --set tcp.threads=1
 	look a datagrams_wake 127.0.0.1 2
 	look a http_wakes
 	look a memcached_wakes
@@ -44,7 +44,7 @@ test_a_node_on_sockets_sleeps_and_is_woken() {
 
 test_workers_that_serve_memcached_sleep_and_are_woken() {
 	net_create a
-	start_with_memcached "${SOCKET[@]}" --set memcached.threads=0
+	start_with_memcached "${SOCKET[@]}" --set tcp.threads=0
 	look a datagrams_wake 127.0.0.1 2
 	look a memcached_wakes
 	sleeps a
@@ -56,7 +56,7 @@ test_sleeping_workers_evict_for_one_without_memory() {
 	local is_woken
 	net_create a
 	for _ in {1..10}; do
-		start_with_memcached "${SOCKET[@]}" --set memcached.threads=1 --set data.workers=16 --set storage.partitions=16 \
+		start_with_memcached "${SOCKET[@]}" --set tcp.threads=1 --set data.workers=16 --set storage.partitions=16 \
 			--set storage.slots=on --set storage.mode=cache --set storage.memory=16M
 		in_net a python3 "$TOP/tests/integration/idle.py" holders_wake >"$WORK/output" 2>&1 && is_woken=true || is_woken=false
 		node_stop a
@@ -68,7 +68,7 @@ test_sleeping_workers_evict_for_one_without_memory() {
 
 test_a_tap_wakes_its_workers() {
 	net_create a
-	start_with_memcached --set memcached.threads=0
+	start_with_memcached --set tcp.threads=0
 	look a datagrams_wake $NODE_ADDRESS 2
 	look a memcached_wakes
 	sleeps a
@@ -137,7 +137,7 @@ test_a_cluster_with_copies_sleeps_and_keeps_its_backups() {
 test_a_light_load_wakes_few_threads_also_in_a_full_cache() {
 	local cache=(--set cluster.copies=2 --set storage.mode=cache --set storage.memory=32M --set data.workers=1) pids
 	net_create a
-	socket_node 1 "${cache[@]}" --set cluster.bootstrap=on --set memcached.listen=11211 --set memcached.threads=0
+	socket_node 1 "${cache[@]}" --set cluster.bootstrap=on --set memcached.listen=11211 --set tcp.threads=0
 	socket_node 2 "${cache[@]}" --set cluster.join=127.0.0.1:7800
 	socket_node 3 "${cache[@]}" --set cluster.join=127.0.0.1:7800
 	wait_until 40 has_share n3

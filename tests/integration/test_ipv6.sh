@@ -190,7 +190,7 @@ test_every_tcp_port_and_the_allow_lists() {
 	make_secrets "$node"
 	node_start a --set data.address="$node" "${TLS[@]}" --set admin.listen='[::]:7780' --set admin.token_file="$FILES/admin.secret" \
 		--set memcached.listen=:: --set memcached.tls_listen="[$node]:11212" --set resp.listen='*' --set resp.tls_listen='*:6380' \
-		--set memcached.allow=$HUB,10.0.0.0/8 --set data.allow=$NET:4444::f0/124,fe00::/8
+		--set tcp.allow=$HUB,10.0.0.0/8 --set data.allow=$NET:4444::f0/124,fe00::/8
 	wait_until 10 logged a 'resp: clients can connect.*tls=yes'
 	export GODWIT_TOKEN_FILE=$FILES/admin.secret
 	item a set city Delft >/dev/null
@@ -245,7 +245,7 @@ test_both_families_and_a_node_of_the_other_one() {
 		in_net $node ip address add "10.77.0.$(cat "$WORK/$node.number")/24" dev data
 		echo "10.77.0.$(cat "$WORK/$node.number") godwit" >>"$WORK/hosts"
 	done
-	six_form --set cluster.listen='[::]:7800' --set memcached.listen=:: --set resp.listen=0.0.0.0,:: --set memcached.allow=10.77.0.254,$HUB
+	six_form --set cluster.listen='[::]:7800' --set memcached.listen=:: --set resp.listen=0.0.0.0,:: --set tcp.allow=10.77.0.254,$HUB
 	wait_until 10 logged b 'resp: clients can connect'
 	in_net hub "$WORK/named" "$GODWITCTL" --server godwit set city Delft >/dev/null
 	expect_match "nodes" "$(ctl a nodes --wide)" 10.77.0.2:7700

@@ -19,13 +19,13 @@ client() {
 
 test_a_memcached_thread_answers_a_get_of_thousands_of_keys() {
 	net_create a
-	lone_node --set memcached.threads=1
+	lone_node --set tcp.threads=1
 	client sparse_get
 }
 
 test_a_memcached_thread_reads_no_flushed_value() {
 	net_create a
-	lone_node --set memcached.threads=1
+	lone_node --set tcp.threads=1
 	client get_after_flush
 }
 

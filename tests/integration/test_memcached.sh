@@ -31,7 +31,7 @@ test_the_same_bytes_get_the_same_answer() {
 compare_at_random() {
 	start_memcached
 	memcached_node 1
-	memcached_node 2 --set memcached.threads=1
+	memcached_node 2 --set tcp.threads=1
 	wait_until 20 has_share n2
 	in_net a /usr/bin/python3 "$HERE/memcached_same_random.py" "$1" 127.0.0.1:11311 127.0.0.2:11211 "${SEED:-1}" "${PIPELINES:-500}" \
 		>"$WORK/same" 2>&1 || fail "$(cat "$WORK/same")"
@@ -57,7 +57,7 @@ test_libmemcached_finds_it_capable() {
 test_memcacheds_arguments_and_tools_work() {
 	local tool=(timeout 20 perl /usr/share/memcached/scripts/memcached-tool 127.0.0.1:11211)
 	net_create a
-	node_start a/1 --memcached -l 127.0.0.1 -t 2 -F --set memcached.threads=1
+	node_start a/1 --memcached -l 127.0.0.1 -t 2 -F --set tcp.threads=1
 	wait_until 10 logged a/1 'memcached: clients can connect'
 	say "$(printf 'set k%%%s 3 0 1 noreply\\r\\nx\\r\\n' {1..3000})mn" >/dev/null
 	expect_equal "keys" "$(in_net a "${tool[@]}" keys 2>/dev/null | cut -d ' ' -f 1 | sort -u | grep -c '^key=k%25')" 3000
@@ -100,7 +100,7 @@ test_no_command_fails_while_partitions_move() {
 	[ ! -d /usr/share/gocode/src/github.com/bradfitz/gomemcache ] || build_gomemcache_client # scripts/install-deps check
 	net_create a
 	memcached_node 1
-	memcached_node 2 --set memcached.threads=2
+	memcached_node 2 --set tcp.threads=2
 	memcached_node 3
 	wait_until 20 has_share n3
 	start_client pymemcache /usr/bin/python3 "$HERE/memcached_clients.py" pymemcache 5 "${nodes[@]}"
@@ -120,7 +120,7 @@ test_no_command_fails_while_partitions_move() {
 test_no_binary_request_fails_while_partitions_move() {
 	net_create a
 	memcached_node 1
-	memcached_node 2 --set memcached.threads=2
+	memcached_node 2 --set tcp.threads=2
 	memcached_node 3
 	wait_until 20 has_share n3
 	start_client dalli ruby "$HERE/memcached_client.rb" 3 127.0.0.1:11211
@@ -134,7 +134,7 @@ test_one_client_wins_through_moves_and_a_failover() {
 	local stampede=(/usr/bin/python3 "$HERE/memcached_stampede.py")
 	net_create a
 	memcached_node 1 --set cluster.copies=2
-	memcached_node 2 --set cluster.copies=2 --set memcached.threads=1
+	memcached_node 2 --set cluster.copies=2 --set tcp.threads=1
 	memcached_node 3 --set cluster.copies=2
 	wait_until 20 has_share n3
 	start_client race "${stampede[@]}" race "$WORK/items" 127.0.0.{1,2,3}:11211
@@ -148,7 +148,7 @@ test_binary_clients_log_in() {
 	net_create a
 	printf 'user:secret\n' >"$WORK/users"
 	chmod 600 "$WORK/users"
-	memcached_node 1 --set memcached.password_file="$WORK/users"
+	memcached_node 1 --set tcp.password_file="$WORK/users"
 	local python='import bmemcached, sys
 sys.exit(not bmemcached.Client(["127.0.0.1:11211"], *sys.argv[1:], socket_timeout=20).set("a", "b"))'
 	log_in_with ruby "$HERE/memcached_client.rb" 0 127.0.0.1:11211
@@ -170,7 +170,7 @@ log_in_with() {
 test_values_of_a_megabyte_stay_whole_while_partitions_move() {
 	net_create a
 	memcached_node 1 --set storage.partitions=4
-	memcached_node 2 --set storage.partitions=4 --set memcached.threads=1
+	memcached_node 2 --set storage.partitions=4 --set tcp.threads=1
 	start_client large /usr/bin/python3 "$HERE/memcached_clients.py" large 3 127.0.0.1:11211 127.0.0.2:11211
 	move_during 4 2 large
 }
@@ -185,8 +185,8 @@ test_workers_that_bypass_the_kernel_leave_clients_to_a_thread() {
 	[ "$(counter a op_get)" -ge "$(counter a memcached_cmd_get)" ] || fail "the thread's reads are not counted"
 	node_stop a
 	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set memcached.listen=127.0.0.1:11211 \
-		--set data.workers=2 --set memcached.threads=63)" 2
-	expect_match "message" "$(cat "$WORK/output")" 'memcached.threads: expected at most 62'
+		--set data.workers=2 --set tcp.threads=63)" 2
+	expect_match "message" "$(cat "$WORK/output")" 'tcp.threads: expected at most 62'
 }
 
 test_items_are_the_same_whoever_asks() {
@@ -222,7 +222,7 @@ client.set("copy", client.get("million"))' || fail "a memcached client does not 
 
 test_clients_that_do_wrong_harm_nobody() {
 	net_create a
-	memcached_node 1 --set memcached.connections=20 --set memcached.unread_size=64K --set memcached.line_size=512
+	memcached_node 1 --set tcp.connections=20 --set tcp.unread_size=64K --set memcached.line_size=512
 	in_net a /usr/bin/python3 "$HERE/memcached_limits.py" 127.0.0.1:11211 >"$WORK/limits" 2>&1 || fail "$(cat "$WORK/limits")"
 	node_stop a/1
 }
@@ -236,14 +236,14 @@ test_a_connection_ends_wherever_its_input_does() {
 
 test_idle_connections_are_closed_and_a_busy_one_is_not() {
 	net_create a
-	memcached_node 1 --set memcached.idle_ms=2000
+	memcached_node 1 --set tcp.idle_ms=2000
 	in_net a /usr/bin/python3 "$HERE/memcached_limits.py" 127.0.0.1:11211 idle >"$WORK/limits" 2>&1 || fail "$(cat "$WORK/limits")"
 	node_stop a/1
 }
 
 test_one_client_has_its_limits_on_a_small_node() {
 	net_create a
-	memcached_node 1 --set storage.memory=32M --set memcached.threads=1 --set memcached.unread_size=4M
+	memcached_node 1 --set storage.memory=32M --set tcp.threads=1 --set tcp.unread_size=4M
 	in_net a /usr/bin/python3 "$HERE/memcached_small_node.py" 127.0.0.1 >"$WORK/small" 2>&1 || fail "$(cat "$WORK/small")"
 }
 
@@ -253,12 +253,12 @@ test_beyond_loopback_somebody_has_to_be_named() {
 	expect_match "message" "$(cat "$WORK/output")" 'memcached.listen: expected loopback .* tcp.allow .* tcp.password_file'
 	echo nobody >"$WORK/users"
 	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set memcached.listen=10.9.9.9:11211 \
-		--set memcached.password_file="$WORK/users")" 1
-	expect_match "messages" "$(cat "$WORK/output")" 'memcached.password_file: .*users:1: expected NAME:PASSWORD'
+		--set tcp.password_file="$WORK/users")" 1
+	expect_match "messages" "$(cat "$WORK/output")" 'tcp.password_file: .*users:1: expected NAME:PASSWORD'
 	expect_match "messages" "$(cat "$WORK/output")" 'memcached.listen: this machine does not have this address'
 	printf 'user:secret\n' >"$WORK/users"
 	chmod 600 "$WORK/users"
-	memcached_node 1 --set "memcached.listen=0.0.0.0:11211,$WORK/memcached.sock" --set memcached.password_file="$WORK/users"
+	memcached_node 1 --set "memcached.listen=0.0.0.0:11211,$WORK/memcached.sock" --set tcp.password_file="$WORK/users"
 	expect_equal "answers" "$(in_net a /usr/bin/python3 -c 'import socket, sys
 connection = socket.socket(socket.AF_UNIX)
 connection.connect(sys.argv[1])
@@ -266,7 +266,7 @@ connection.sendall(b"get a\r\nset x 0 0 11\r\nuser secret\r\nget a\r\nquit\r\n")
 print(connection.makefile().read().replace("\n", "|"))' "$WORK/memcached.sock")" 'CLIENT_ERROR unauthenticated|STORED|END|'
 	# others than those named are refused
 	node_stop a/1
-	memcached_node 1 --set memcached.listen=0.0.0.0:11211 --set memcached.allow=10.1.0.0/16
+	memcached_node 1 --set memcached.listen=0.0.0.0:11211 --set tcp.allow=10.1.0.0/16
 	ip -n "$(net_name a)" address add 10.9.0.1/32 dev lo
 	expect_equal "answer to a stranger" "$(in_net a /usr/bin/python3 -c 'import socket
 connection = socket.create_connection(("10.9.0.1", 11211), 5, ("10.9.0.1", 0))

@@ -69,7 +69,7 @@ moves_and_a_failover() {
 }
 
 test_values_survive_moves_and_a_failover() {
-	moves_and_a_failover --set memcached.threads=1
+	moves_and_a_failover --set tcp.threads=1
 }
 
 test_values_survive_moves_and_a_failover_with_one_percent_loss() {

@@ -47,7 +47,7 @@ test_a_saturated_node_is_advised_to_grow_and_passes_the_strict_check() {
 	net_create a
 	cpus=$(taskset -pc $$ | awk '{ print $NF }')
 	taskset -pc "${cpus%%[-,]*}" $BASHPID >/dev/null
-	socket_node 1 --set cluster.bootstrap=on --set data.workers=1 --set data.idle=spin --set resp.listen=6379 --set memcached.threads=0
+	socket_node 1 --set cluster.bootstrap=on --set data.workers=1 --set data.idle=spin --set resp.listen=6379 --set tcp.threads=0
 	taskset -pc "$cpus" $BASHPID >/dev/null
 	wait_until 10 logged a/1 'resp: clients can connect'
 	expect_equal "saturated without requests" "$(metric 'godwit_worker_saturated{worker="0"}')" 0

@@ -56,16 +56,14 @@ move_four_to() {
 	wait_until 10 is_idle b
 }
 
-# migration.threads has no effect, but configurations may name it.
 test_partitions_move_while_clients_write() {
 	NODE_DEFAULTS+=(--set storage.partitions=4 --set data.workers=2)
-	form "--set migration.threads=2" ""
+	form "" ""
 	clients_start get=1,set=1
 	move_four_to b
 	clients_end
 	expect_equal "items at b" "$(items_at b)" 20000
 	expect_equal "moves that failed" "$(counter a migrations_out_failed)" 0
-	expect_equal "bytes by threads" "$(counter a migration_bytes_by_threads)" "$(counter a migration_bytes_sent)"
 	node_stop a
 	node_stop b
 }

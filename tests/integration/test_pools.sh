@@ -97,7 +97,7 @@ refusals_are_reported() {
 test_full_connections_and_relays_are_advice_at_every_member_and_it_ends() {
 	local name names=(memcached_connections_full bus_relays_full http_connections_full)
 	net_create a
-	socket_node 1 --set cluster.bootstrap=on --set memcached.listen=127.0.0.1:11211 --set memcached.connections=4
+	socket_node 1 --set cluster.bootstrap=on --set memcached.listen=127.0.0.1:11211 --set tcp.connections=4
 	socket_node 2 --set cluster.join=127.0.0.1:7800
 	wait_until 20 has_share n2
 	wait_until 20 is_well a

@@ -213,7 +213,7 @@ test_the_plan_for_a_load_counts_parts() {
 }
 
 test_a_value_that_can_never_fit_is_refused_for_good() {
-	limited_node 256 --set storage.mode=cache --set storage.memory=16M --set storage.value_size_max=16M --set data.workers=4 --set memcached.threads=2
+	limited_node 256 --set storage.mode=cache --set storage.memory=16M --set storage.value_size_max=16M --set data.workers=4 --set tcp.threads=2
 	head -c 16M /dev/zero >"$WORK/value"
 	ctl a set kept 1 >"$WORK/output"
 	expect_equal "status" "$(in_net a curl -s -o "$WORK/output" -w '%{http_code}' -T "$WORK/value" 127.0.0.1:7780/v1/items/large)" 507

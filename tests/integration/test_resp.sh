@@ -105,13 +105,13 @@ test_options_decide_who_may_do_what() {
 	expect_match "message" "$(cat "$WORK/output")" 'resp.listen: expected loopback .* tcp.allow'
 	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set resp.listen=6379 --set memcached.listen=6379)" 2
 	ip -n "$(net_name a)" address add 10.9.0.1/24 dev lo
-	lone_node --set resp.listen=0.0.0.0 --set memcached.allow=10.9.0.0/24
+	lone_node --set resp.listen=0.0.0.0 --set tcp.allow=10.9.0.0/24
 	expect_match "a script from elsewhere" "$(printf 'EVAL "return 7" 0\nQUIT\n' | in_net a nc -s 10.9.0.2 10.9.0.1 6379)" '^-NOPERM'
 	expect_equal "a script from this host" "$(cli -h 10.9.0.1 eval 'return 7' 0)" 7
 	expect_match "MSET in a store" "$(cli mset a 1 b 2)" 'CROSSSLOT .* resp.several_keys'
 	node_stop a/1
 	(umask 077 && echo default:secret >"$WORK/users")
-	lone_node --set memcached.password_file="$WORK/users" --set resp.scripts=off
+	lone_node --set tcp.password_file="$WORK/users" --set resp.scripts=off
 	expect_match "without a password" "$(cli get a)" NOAUTH
 	expect_match "with one" "$(REDISCLI_AUTH=secret cli eval 'return 7' 0)" 'switched off by resp.scripts'
 }
@@ -143,7 +143,7 @@ test_eight_workers_take_a_transaction_as_long_as_one_does() {
 
 test_a_pipeline_goes_on_when_room_returns() {
 	net_create a
-	lone_node --set storage.memory=1G --set data.workers=1 --set memcached.threads=0
+	lone_node --set storage.memory=1G --set data.workers=1 --set tcp.threads=0
 	holds room_returns "${NODES[0]}"
 }
 
@@ -264,7 +264,7 @@ test_a_million_keys_are_flushed_and_others_stay() {
 test_a_cache_packs_writes_and_does_not_wait_for_a_frozen_node() {
 	local datagrams
 	prefer_this_case
-	resp_cluster --set storage.mode=cache --set data.workers=1 --set memcached.threads=0
+	resp_cluster --set storage.mode=cache --set data.workers=1 --set tcp.threads=0
 	wait_until 20 in_net a python3 "$HERE/resp_checks.py" pipeline "$WORK" "${NODES[0]}"
 	datagrams=$(($(counter a forwards_sent) * 2 * 3000 / $(counter a resp_commands)))
 	echo "# 3,000 SETs took $datagrams datagrams to their owners and back"

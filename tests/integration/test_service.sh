@@ -233,7 +233,7 @@ test_the_service_can_account_for_its_memory() {
 
 test_the_service_with_its_own_interface_reads_the_files_of_its_user() {
 	start_as_service godwitd-nic.conf --set cluster.listen=127.0.0.1:7800 --set cluster.bootstrap=on --set cluster.key_file="$WORK/key" \
-		--set admin.token_file="$WORK/key" --set memcached.listen=11211 --set memcached.password_file="$WORK/passwords"
+		--set admin.token_file="$WORK/key" --set memcached.listen=11211 --set tcp.password_file="$WORK/passwords"
 	expect_match "port" "$(ctl a --token-file "$WORK/key" status)" 'port tap'
 	wait_until $READY_S_MAX ctl a set key value >/dev/null 2>&1
 	node_stop a

@@ -77,7 +77,7 @@ expect_refusal() {
 
 test_one_option_bypasses_the_kernel_and_the_host_goes_on() {
 	hosts_create 1 a
-	xdp_start a --set memcached.listen=10.77.0.1:11211 --set memcached.allow=10.77.0.0/24
+	xdp_start a --set memcached.listen=10.77.0.1:11211 --set tcp.allow=10.77.0.0/24
 	logged a 'device=eth0 driver=xdp_native' || fail "XDP does not run in the driver"
 	verified_load hub
 	expect_equal "datagrams through the kernel" "$(kernel_datagrams a)" 0

@@ -236,12 +236,11 @@ test_init_writes_the_copies_and_says_how_much_the_cluster_holds() {
 	done
 }
 
-# The file of release 0.5.0 had neither workers nor an order.
-test_scripts_can_still_add_their_options_to_the_file_of_init() {
+test_the_file_of_init_can_be_edited() {
 	net_create a
 	"$GODWITCTL" init "$WORK/new" --cache localhost 127.0.0.{2,3} >"$WORK/output"
-	sed -i 's/^data:/&\n  workers: 2/; s/address: auto/address: lo/; /cluster_tls_listen/d' "$WORK/new/godwitd.yaml"
-	printf '  listen: 11211\ntcp:\n  order: connection\n' >>"$WORK/new/godwitd.yaml"
+	sed -i 's/workers: .*/workers: 2/; s/order: key/order: connection/; s/address: auto/address: lo/; /cluster_tls_listen/d' "$WORK/new/godwitd.yaml"
+	printf '  listen: 11211\n' >>"$WORK/new/godwitd.yaml"
 	expect_match "a pasted prefix" "$("$GODWITCTL" user add "$WORK/new/users" web write $'a:\xc2\xa0b:' 2>&1)" 'no-break space'
 	sed -i "s,/etc/godwit,$WORK/new,; s,/var/lib/godwit,$WORK,; s/memory: 1G/memory: 128M/" "$WORK/new/godwitd.yaml"
 	NODE_DEFAULTS=()

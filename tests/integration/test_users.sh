@@ -47,7 +47,7 @@ test_one_file_guards_all_ports() {
 	echo old:word >"$WORK/passwords"
 	echo the-token-of-this-node >"$WORK/token"
 	export GODWIT_TOKEN_FILE=$WORK/token
-	tls_node --set users.file="$WORK/users" --set memcached.password_file="$WORK/passwords" --set admin.token_file="$WORK/token" \
+	tls_node --set users.file="$WORK/users" --set tcp.password_file="$WORK/passwords" --set admin.token_file="$WORK/token" \
 		--set tls.client_ca_file="$WORK/ca.pem" --set tls.client_certificates=optional --set memcached.listen=11211
 	logged a/1 'warning config: users.file does not guard the UDP data port' || fail "no warning of the open data port"
 	expect_match "without a login" "$(tls_cli get app:1)" NOAUTH

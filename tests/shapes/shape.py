@@ -9,7 +9,7 @@ VALUES = {
     # On tap and memif these are 1280 and 1500.
     "mtu": ("1500", "9000", "loopback", "mixed"),
     "workers": ("1", "2", "4"),
-    "threads": ("0", "1", "2"),  # memcached.threads
+    "threads": ("0", "1", "2"),  # tcp.threads
     "nodes": ("1", "3"),
     "copies": ("1", "2", "3"),  # one node that is told to keep more must serve, too
     "eviction": ("none", "on"),
@@ -100,7 +100,7 @@ def draw_options(rng):
         "data.workers": (1, 3, 5, 8, 9, 16),
         "data.sessions": (16, "auto", 100000),
         "data.port.ring_size": (64, "auto", 1000, 4096, 16384),
-        "memcached.threads": (0, 1, 3, 8),
+        "tcp.threads": (0, 1, 3, 8),
         "storage.memory": ("16M", "17M", "100M", "1G"),
         "storage.partitions": (1, 2, 64, 4096),
         "storage.value_size_max": ("16K", "1M", "16M"),

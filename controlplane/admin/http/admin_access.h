@@ -12,7 +12,7 @@
 const char *admin_access_credentials(const char *authorization, const char *scheme);
 
 /* Finds the user by "Bearer SECRET" or by Basic authentication; without that header, by the client's certificate. NULL: there is none.
- * Lines with the proof 'none', and passwords of memcached.password_file, do not count for HTTP.
+ * Lines with the proof 'none', and passwords of tcp.password_file, do not count for HTTP.
  */
 const struct user *admin_access_user(const struct users *users, const struct admin_call *call);
 

@@ -108,7 +108,7 @@ static void judge_front(json_t *findings, const struct security_facts *facts,
 		users_find(facts->users, &(struct user_proof){ .kind = USER_BY_NOTHING });
 	struct open_port port = {
 		.name = door.key,
-		.allow_key = key_if_limited(&options->memcached_allow, "tcp.allow"),
+		.allow_key = key_if_limited(&options->tcp_allow, "tcp.allow"),
 		.needs_login = (facts->users && !has_anonymous) || needs_certificate,
 		.is_encrypted = door.is_tls,
 		.remedy = has_anonymous ? "remove the line with the proof none from users.file"

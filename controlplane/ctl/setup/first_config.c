@@ -34,7 +34,7 @@ static const struct copy_texts *texts_of(const struct first_config *config)
 
 static bool has_trust(const struct first_config *config)
 {
-	return config->options.memcached_allow.count > 0;
+	return config->options.tcp_allow.count > 0;
 }
 
 static bool has_guest_networks(const struct first_config *config)
@@ -111,7 +111,7 @@ static void write_node(const struct first_config *config, FILE *out)
 		"  address: auto\n"
 		"  address_from_join: on\n"
 		"  # Each worker uses up to one CPU, and one UDP port from 7700 on.\n"
-		"  workers: %u # overridable\n",
+		"  workers: %u\n",
 		config->options.data_workers);
 	if (has_trust(config))
 		fprintf(out,
@@ -209,7 +209,7 @@ static void write_access(const struct first_config *config, FILE *out)
 	if (config->is_cache)
 		fputs("  # Pipelined commands keep their order only for each key, which is "
 		      "faster.\n"
-		      "  order: key # overridable\n",
+		      "  order: key\n",
 		      out);
 }
 

@@ -68,9 +68,9 @@ enum ctl_exit first_options_take(struct ctl *ctl, struct first_config *config, i
 			     &options->users_guest_networks);
 	if (code == CTL_OK)
 		code = take_networks(ctl, options, argc, argv, "--trust", "tcp.allow",
-				     &options->memcached_allow);
+				     &options->tcp_allow);
 	if (code == CTL_OK && options->users_guest_networks.count > 0 &&
-	    options->memcached_allow.count > 0)
+	    options->tcp_allow.count > 0)
 		return command_usage(ctl, "choose --guests, with which clients of other networks "
 					  "log in, or --trust, which refuses them");
 	return code;

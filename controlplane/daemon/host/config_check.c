@@ -154,7 +154,7 @@ static uint32_t check_tls(const struct check *check)
 
 static uint32_t check_users(const struct check *check)
 {
-	const char *passwords = check->options->memcached_password_file;
+	const char *passwords = check->options->tcp_password_file;
 	const char *file = check->options->users_file;
 	struct users *users = users_create();
 	char error[ERROR_SIZE] = "";

@@ -34,7 +34,7 @@ struct eal_plan {
 uint32_t eal_plan_check_memory(const struct options *options, const struct host *host,
 			       FILE *errors);
 
-/* Lets memcached.threads: auto grow with the free CPUs. It adds no thread that would cost the node its huge pages, its start, or a part of
+/* Lets tcp.threads: auto grow with the free CPUs. It adds no thread that would cost the node its huge pages, its start, or a part of
  * node.memory_max. Call it before eal_plan_make().
  */
 void eal_plan_add_threads(struct options *options, const struct host *host);

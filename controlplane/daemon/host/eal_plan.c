@@ -84,7 +84,7 @@ static uint64_t dpdk_bytes(const struct options *options)
 	uint64_t ring = options->port_ring_size ? options->port_ring_size : PORT_RING_SIZE_DEFAULT;
 	uint64_t data = buffer_data(options);
 	uint64_t buffers = (2 * ring + BUFFERS_HELD_MAX) * (data + BUFFER_OVERHEAD_MAX);
-	uint32_t cores = options->data_workers + options_memcached_threads(options);
+	uint32_t cores = options->data_workers + options_tcp_threads(options);
 
 	return DPDK_MIB_BASE * MIB +
 	       cores * (DPDK_MIB_PER_WORKER * MIB + (buffers + MIB - 1) / MIB * MIB);
@@ -93,7 +93,7 @@ static uint64_t dpdk_bytes(const struct options *options)
 /* Without huge pages. DPDK keeps 48 bytes for each page, used or not. A lazy pool has memory of its own. */
 static uint64_t dpdk_heap_mib(const struct options *options)
 {
-	uint32_t cores = options->data_workers + options_memcached_threads(options);
+	uint32_t cores = options->data_workers + options_tcp_threads(options);
 
 	if (options_has_sockets(options) || port_buffers_are_lazy((enum port_kind)options->port_kind))
 		return LAZY_MIB_BASE + cores * LAZY_MIB_PER_WORKER;
@@ -104,7 +104,7 @@ static uint64_t dpdk_heap_mib(const struct options *options)
 static bool has_cpus_to_spare(const struct planning *p)
 {
 	uint32_t threads =
-		p->options->data_workers + options_memcached_threads(p->options) + OTHER_THREADS;
+		p->options->data_workers + options_tcp_threads(p->options) + OTHER_THREADS;
 
 	return p->options->data_idle == OPTION_IDLE_AUTO && p->options->port_kind != PORT_SOCKET &&
 	       host_cpu_time(p->host) >= threads;
@@ -225,9 +225,9 @@ void eal_plan_add_threads(struct options *options, const struct host *host)
 	threads = RTE_MIN(threads, WORKER_COUNT_MAX - options->data_workers);
 	if (threads == 0 || options->node_memory_max || fit == FITS_NOWHERE)
 		return;
-	options->memcached_threads_added = threads - 1;
+	options->tcp_threads_added = threads - 1;
 	while (fit_of(options, host) != fit)
-		options->memcached_threads_added--;
+		options->tcp_threads_added--;
 }
 
 /* Each slab has a header. Reserved huge pages count whole: the last one of the items, and that of DPDK. */

@@ -164,7 +164,7 @@ static uint32_t check_open_files(const struct options *options, FILE *errors)
 	if (options_listener_count(options) > 0)
 		needed += options_listener_count(options) +
 			  dataplane_front_descriptors(options->data_workers,
-						      options_memcached_threads(options),
+						      options_tcp_threads(options),
 						      options_front_has_tls(options));
 	if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_max >= needed)
 		return 0;

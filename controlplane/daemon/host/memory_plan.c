@@ -60,8 +60,8 @@ static uint64_t memcached_size(const struct options *options,
 			       const struct dataplane_options *dataplane)
 {
 	const struct front_limits limits = {
-		.connections_max = options->memcached_connections,
-		.output_size_max = (uint32_t)options->memcached_unread_size,
+		.connections_max = options->tcp_connections,
+		.output_size_max = (uint32_t)options->tcp_unread_size,
 	};
 
 	return options_listener_count(options)
@@ -123,7 +123,7 @@ static bool measures_buffers(const struct options *options)
 /* A node whose buffers are small needs no more margin than a quarter of them. */
 static uint64_t margin_of(const struct options *options)
 {
-	const uint64_t threads = options->data_workers + options_memcached_threads(options);
+	const uint64_t threads = options->data_workers + options_tcp_threads(options);
 	const uint64_t margin = MARGIN_SIZE + options->node_memory_max / MARGIN_SHARE +
 				threads * MARGIN_THREAD_SIZE;
 
@@ -167,7 +167,7 @@ static uint64_t buffers_size_min(const struct options *options)
 
 	if (!measures_buffers(options))
 		return full_reserve(options);
-	unconnected.memcached_connections = 0;
+	unconnected.tcp_connections = 0;
 	return RTE_MAX(memory_plan_reserve(options), full_reserve(&unconnected) / 2);
 }
 
@@ -176,7 +176,7 @@ static uint64_t needed_size(const struct options *options)
 {
 	const uint64_t shared = shared_size_min(options);
 	const uint64_t connections =
-		options_listener_count(options) > 0 ? options->memcached_connections : 0;
+		options_listener_count(options) > 0 ? options->tcp_connections : 0;
 	const uint64_t growth = RTE_ALIGN(connections * CONNECTION_GROWTH, MIB);
 
 	return buffers_size_min(options) + shared - RTE_MIN(growth, shared / 2);
@@ -347,13 +347,13 @@ static const char *halve(struct options *options, uint32_t number)
 {
 	switch (number) {
 	case 0:
-		options->memcached_connections /= 2;
+		options->tcp_connections /= 2;
 		return "tcp.connections";
 	case 1:
 		options->data_workers -= options->data_workers / 2;
 		return "data.workers";
 	case 2:
-		options->memcached_threads = (options_memcached_threads(options) + 1) / 2;
+		options->tcp_threads = (options_tcp_threads(options) + 1) / 2;
 		return "tcp.threads";
 	case 3:
 		options->storage_value_size_max /= 2;

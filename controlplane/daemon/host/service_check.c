@@ -215,7 +215,7 @@ static void check_files(struct check *check)
 
 	check_path(check, "cluster.key_file", options->cluster_key_file, R_OK);
 	check_path(check, "admin.token_file", options->admin_token_file, R_OK);
-	check_path(check, "tcp.password_file", options->memcached_password_file, R_OK);
+	check_path(check, "tcp.password_file", options->tcp_password_file, R_OK);
 	check_path(check, "tls.certificate_file", options->tls_certificate_file, R_OK);
 	check_path(check, "tls.key_file", options->tls_key_file, R_OK);
 	check_path(check, "tls.client_ca_file", options->tls_client_ca_file, R_OK);

@@ -123,7 +123,7 @@
 {{- if $values.tls.enabled -}}
   {{- /* The node reserves 64 KiB for each connection with TLS. This gives them at most an eighth of the memory. */ -}}
   {{- if not (include "godwit.isGiven" (list $values "tcp.connections")) -}}
-    {{- $_ := set $options "memcached.connections" (include "godwit.memoryMiB" . | mul 2 | min 10000) -}}
+    {{- $_ := set $options "tcp.connections" (include "godwit.memoryMiB" . | mul 2 | min 10000) -}}
   {{- end -}}
   {{- $_ := set $options "tls.certificate_file" "/tls/tls.crt" -}}
   {{- $_ := set $options "tls.key_file" "/tls/tls.key" -}}

@@ -46,7 +46,7 @@
 {{/* Prints "open" if the users of existingSecret have a line for clients without a login, "closed" if not, and "unknown" if they cannot be read.
      Prints nothing if these users do not decide that. */}}
 {{- define "godwit.ownUsers" -}}
-{{- $hasPasswords := or (include "godwit.isGiven" (list .Values "tcp.password_file")) (include "godwit.isGiven" (list .Values "memcached.password_file")) -}}
+{{- $hasPasswords := include "godwit.isGiven" (list .Values "tcp.password_file") -}}
 {{- if and .Values.existingSecret (include "godwit.hasUsersFile" .) (not $hasPasswords) -}}
   {{- with lookup "v1" "Secret" .Release.Namespace .Values.existingSecret | dig "data" "users" "" | b64dec -}}
     {{- $ignoresComment := eq (include "godwit.valueOf" (list $ "users.guests_comment")) "ignored" -}}

@@ -441,14 +441,42 @@ static void an_unknown_variable_is_named_without_its_value(void)
 			 WORDS("GODWITD_ADMIN_TOKEN=secret", "GODWITD_DATA_WORKER=secret",
 			       "GODWITD_data_workers=secret", "GODWITD_\x1b=secret"),
 			 WORDS("--check-config"));
-	CU_ASSERT_EQUAL(f.result, 0);
-	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "GODWITD_ADMIN_TOKEN: warning: this variable is no "
-						"option, and is ignored; did you mean "
-						"GODWITD_ADMIN_TOKEN_FILE?"));
+	CU_ASSERT_EQUAL(f.result, -EINVAL);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "GODWITD_ADMIN_TOKEN: this variable is no option; "
+						"did you mean GODWITD_ADMIN_TOKEN_FILE?"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "did you mean GODWITD_DATA_WORKERS?"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "GODWITD_\\x1b: warning"));
 	CU_ASSERT_PTR_NULL(strstr(f.errors, "secret"));
 	free(f.errors);
+}
+
+static int result_with_variable(const char *variable)
+{
+	struct fixture f;
+
+	fixture_parse_in(&f, WORDS(variable), WORDS("--check-config"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "this variable is no option"));
+	free(f.errors);
+	return f.result;
+}
+
+/* The node would otherwise start without the password or the list that the variable was meant to set. */
+static void an_unknown_variable_of_a_section_is_refused(void)
+{
+	CU_ASSERT_EQUAL(result_with_variable("GODWITD_MEMCACHED_PASSWORD_FILE=/p"), -EINVAL);
+	CU_ASSERT_EQUAL(result_with_variable("GODWITD_RESP_ALLOW=10.0.0.0/8"), -EINVAL);
+	CU_ASSERT_EQUAL(result_with_variable("GODWITD_tcp.allow=10.0.0.0/8"), -EINVAL);
+	CU_ASSERT_EQUAL(result_with_variable("GODWITD_DATA_PORT=7700"), -EINVAL);
+}
+
+static void the_variables_of_other_programs_get_a_warning(void)
+{
+	CU_ASSERT_EQUAL(result_with_variable("GODWITD_VERSION=1"), 0);
+	CU_ASSERT_EQUAL(result_with_variable("GODWITD_LOGS=/var/log"), 0);
+	CU_ASSERT_EQUAL(result_with_variable("GODWITD_PORT=tcp://10.0.0.1:7780"), 0);
+	CU_ASSERT_EQUAL(result_with_variable("GODWITD_ADMIN_PORT=tcp://10.0.0.1:7780"), 0);
+	CU_ASSERT_EQUAL(result_with_variable("GODWITD_ADMIN_PORT_7780_TCP_ADDR=10.0.0.1"), 0);
+	CU_ASSERT_EQUAL(result_with_variable("GODWITD_ADMIN_SERVICE_HOST=10.0.0.1"), 0);
 }
 
 /* Dots and underscores look the same in a variable, so two keys could come to share one. */
@@ -706,11 +734,11 @@ static void a_star_has_the_family_of_the_data_address(void)
 
 	resolve(&f, 7, "",
 		WORDS("data.address=net1", "cluster.listen=*:7800", "cluster.insecure_bus=on",
-		      "resp.listen=*", "memcached.allow=::/0"));
+		      "resp.listen=*", "tcp.allow=::/0"));
 	PRINTS(&f, "listen: 0.0.0.0:7800", "listen: 0.0.0.0:6379");
 	resolve(&f, 7, "",
 		WORDS("data.address=six", "cluster.listen=*:7800", "cluster.insecure_bus=on",
-		      "resp.listen=*", "memcached.listen=0.0.0.0", "memcached.allow=::/0"));
+		      "resp.listen=*", "memcached.listen=0.0.0.0", "tcp.allow=::/0"));
 	PRINTS(&f, "listen: '[::]:7800'", "listen: '[::]:6379'", "listen: 0.0.0.0:11211");
 }
 
@@ -720,7 +748,7 @@ static void listeners_and_networks_take_ipv6(void)
 
 	resolve(&f, 1, "",
 		WORDS("memcached.listen=::1,[fd00::1],[fd00::2]:1", "resp.listen=::1",
-		      "memcached.allow=fd00::/100,fd01::1,10.0.0.0/8", "admin.listen=[::1]:80"));
+		      "tcp.allow=fd00::/100,fd01::1,10.0.0.0/8", "admin.listen=[::1]:80"));
 	CU_ASSERT_STRING_EQUAL(doubt_of(&f.options), "");
 	PRINTS(&f, "listen: '[::1]:11211,[fd00::1]:11211,[fd00::2]:1'", "listen: '[::1]:6379'",
 	       "listen: '[::1]:80'", "allow: 'fd00::/100,fd01::1/128,10.0.0.0/8'");
@@ -730,7 +758,7 @@ static void listeners_and_networks_take_ipv6(void)
 	says(&f, "needs tcp.allow");
 	resolve(&f, 1, "",
 		WORDS("memcached.listen=127.0.0.1:1", "resp.listen=[::]:1",
-		      "memcached.allow=::/0"));
+		      "tcp.allow=::/0"));
 	says(&f, "another port or path");
 	PARSE(&f, "--set", "admin.listen=[fe80::1%eth0]:80");
 	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "link-local IPv6 addresses and zones are not"));
@@ -778,6 +806,8 @@ int main(void)
 		UNIT_TEST(the_environment_stands_between_file_and_pairs),
 		UNIT_TEST(mistakes_name_their_variable),
 		UNIT_TEST(an_unknown_variable_is_named_without_its_value),
+		UNIT_TEST(an_unknown_variable_of_a_section_is_refused),
+		UNIT_TEST(the_variables_of_other_programs_get_a_warning),
 		UNIT_TEST(every_option_has_a_variable_of_its_own),
 		UNIT_TEST(auto_is_the_address_of_the_default_route),
 		UNIT_TEST(a_node_takes_its_own_entry_of_the_list),

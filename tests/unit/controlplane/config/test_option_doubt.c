@@ -33,7 +33,7 @@ static void a_doubtful_value_keeps_its_meaning_and_gets_a_warning(void)
 	static const char *const rows[][3] = {
 		{ "data.allow: []", "every host is allowed", "key=data.allow value=\"none\"" },
 		{ "data:\n  allow:\n  # - 10.0.0.1\n", "every host is allowed", ":2\"" },
-		{ "memcached.allow: no", "every host is allowed", "value=\"none\"" },
+		{ "tcp.allow: no", "every host is allowed", "value=\"none\"" },
 		{ "data.allow: [10.0.0.1, 10.1.2.3/8]", "its whole network", "10.1.2.3/8" },
 		{ "data.allow: 0.0.0.0", "no host", "0.0.0.0/32" },
 		{ "users.guest_networks: '::/0'", "every host may write",
@@ -52,7 +52,7 @@ static void a_doubtful_value_keeps_its_meaning_and_gets_a_warning(void)
 		{ "cluster.zone: east\u00a0", "an invisible character", "key=cluster.zone" },
 		{ "cluster.name: !env NAME", "ignores tags", "value=\"NAME\"" },
 		{ "node.name: auto", "taken as a name", "value=\"auto\"" },
-		{ "memcached.connections: 10.000", "decimal point", "value=\"10\"" },
+		{ "tcp.connections: 10.000", "decimal point", "value=\"10\"" },
 		{ "cluster.handover_ms: 60.000", "decimal point", "value=\"60\"" },
 		{ "storage.memory: 1.500G", "decimal point", "value=\"1536M\"" },
 		{ "cluster.weight: 010", "octal", "value=\"10\"" },
@@ -80,7 +80,7 @@ static void clear_values_get_none_and_neither_does_what_is_printed_of_them(void)
 	struct options options;
 	char *said =
 		load("users.guest_networks: []\n"
-		     "data.allow: none\nmemcached.allow: [10.0.0.0/8, 10.1.2.3, 0.0.0.0/0]\n"
+		     "data.allow: none\ntcp.allow: [10.0.0.0/8, 10.1.2.3, 0.0.0.0/0]\n"
 		     "storage.snapshot: ./on\nadmin.token_file: null\ncluster.zone: 'none'\n"
 		     "cluster.join: []\ncluster.name: !!str 7\nstorage.memory: 1.5gb\n"
 		     "data.sessions: 1.000e+03\ncluster.weight: 007\ncluster.probe_ms: 0.500s\n",

@@ -358,6 +358,9 @@ static void unknown_keys_are_refused(void)
 		"lists all keys\n");
 	refused("workers: 2\n", "f:1: workers: unknown key; did you mean data.workers? godwitd "
 				"--help-config lists all keys\n");
+	refused("resp:\n  allow: 10.0.0.0/8\n",
+		"f:2: resp.allow: unknown key; did you mean data.allow or tcp.allow? godwitd "
+		"--help-config lists all keys\n");
 	refused("\n\nstore:\n  memory: 1G\n",
 		"f:3: store: unknown key; godwitd --help-config lists all keys\n");
 	refused("data:\n  port:\n    kind: tap\n    king: tap\n",
@@ -415,8 +418,6 @@ static void shapes_that_do_not_fit_are_refused(void)
 		"f:2: data.workers: expected a number, 1..64, not a section\n");
 	refused("data:\n  workers: 1\n  workers: 2\n",
 		"f:3: data.workers: given twice, first in line 2\n");
-	refused("data:\n  workers: 2\n  workers: 1 # overridable\n  workers: 3\n",
-		"f:4: data.workers: given twice, first in line 2\n");
 	refused("? [a]\n: 1\n", "f:1: expected a name before the colon\n");
 	refused("log: {level: info}\n---\nlog: {level: info}\n",
 		"f:3: expected the end of the file, not a second document\n");
@@ -598,11 +599,11 @@ static void memcached_listens_where_it_is_safe(void)
 	CU_ASSERT_EQUAL(f.options.memcached_listen.items[0].endpoint.port, 11211);
 	CU_ASSERT_STRING_EQUAL(f.options.memcached_listen.items[1].path, "/run/m.sock");
 	fixture_fini(&f);
-	fixture_load(&f, "memcached:\n  listen: \"*:11211\"\n  allow: [10.1.0.0/16, 10.2.0.3]\n");
+	fixture_load(&f, "memcached:\n  listen: \"*:11211\"\ntcp:\n  allow: [10.1.0.0/16, 10.2.0.3]\n");
 	CU_ASSERT_STRING_EQUAL(f.errors, "");
-	CU_ASSERT_EQUAL_FATAL(f.options.memcached_allow.count, 2);
-	CU_ASSERT_EQUAL(f.options.memcached_allow.items[0].prefix, 16);
-	CU_ASSERT_EQUAL(f.options.memcached_allow.items[1].prefix, 32);
+	CU_ASSERT_EQUAL_FATAL(f.options.tcp_allow.count, 2);
+	CU_ASSERT_EQUAL(f.options.tcp_allow.items[0].prefix, 16);
+	CU_ASSERT_EQUAL(f.options.tcp_allow.items[1].prefix, 32);
 	fixture_fini(&f);
 	refused("memcached:\n  listen: 10.0.0.1:11211\n",
 		"f:2: memcached.listen: expected loopback addresses or paths; any other address "
@@ -632,22 +633,6 @@ static void guests_need_all_other_clients_to_log_in(void)
 		"guests from every network: set that to off\n");
 }
 
-static void a_shared_option_has_two_names(void)
-{
-	struct fixture f;
-	char *text;
-
-	fixture_load(&f, "memcached:\n  connections: 7\ntcp:\n  idle_ms: 5s\n");
-	CU_ASSERT(f.options.memcached_connections == 7 && f.options.memcached_idle_ms == 5000);
-	text = printed(&f.options);
-	CU_ASSERT(strstr(text, "connections: 7") < strstr(text, "\ntcp:"));
-	CU_ASSERT(strstr(text, "idle_ms: 5000") > strstr(text, "\ntcp:"));
-	free(text);
-	fixture_fini(&f);
-	refused("memcached.connections: 7\ntcp.connections: 8\n",
-		"f:2: tcp.connections: given twice, first in line 1\n");
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -673,7 +658,6 @@ int main(void)
 		UNIT_TEST(the_command_line_sets_pairs),
 		UNIT_TEST(what_is_printed_reads_back_the_same),
 		UNIT_TEST(guests_need_all_other_clients_to_log_in),
-		UNIT_TEST(a_shared_option_has_two_names),
 		UNIT_TEST(memcached_listens_where_it_is_safe),
 		{ NULL, NULL },
 	};

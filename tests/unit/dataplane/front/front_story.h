@@ -138,7 +138,7 @@ static inline void use_users(struct story *story, struct users *users)
 	story->users = users;
 }
 
-/* Two lines of memcached.password_file, each as "name password". */
+/* Two lines of tcp.password_file, each as "name password". */
 static inline void use_passwords(struct story *story, const char *first, const char *second)
 {
 	struct user user = { .right = USER_WRITE, .has_all_keys = true };

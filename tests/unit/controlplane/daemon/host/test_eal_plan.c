@@ -641,7 +641,7 @@ static uint32_t threads_on(uint32_t cpus, uint64_t huge_pages, const char *pair)
 	set(&f, "memcached.listen=127.0.0.1:11211");
 	set(&f, pair);
 	eal_plan_add_threads(&f.options, &f.host);
-	return options_memcached_threads(&f.options);
+	return options_tcp_threads(&f.options);
 }
 
 static void memcached_threads_grow_with_the_free_cpus(void)
@@ -650,7 +650,7 @@ static void memcached_threads_grow_with_the_free_cpus(void)
 	CU_ASSERT_EQUAL(threads_on(16, 4000, "data.workers=4"), 5);
 	CU_ASSERT_EQUAL(threads_on(128, 4000, "data.workers=4"), 16);
 	CU_ASSERT_EQUAL(threads_on(128, 4000, "data.workers=62"), 2);
-	CU_ASSERT_EQUAL(threads_on(128, 4000, "memcached.threads=3"), 3);
+	CU_ASSERT_EQUAL(threads_on(128, 4000, "tcp.threads=3"), 3);
 	CU_ASSERT_EQUAL(threads_on(128, 4000, "data.port.kind=socket"), 0);
 	CU_ASSERT_EQUAL(threads_on(128, 4000, "node.memory_max=2G"), 1);
 	/* One worker and one thread need 571 pages, and a second thread 14 more. */
