@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# This build offers all that the releases in tests/surface offered, and opens the files that they wrote.
+# This build offers all names of tests/surface/surface.txt, and opens the files that the releases in tests/surface wrote.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
@@ -33,12 +33,11 @@ test_a_changed_default_and_a_lost_flag_are_noticed() {
 	expect_equal "findings" "$(sed -n 's/.* lacks: //p' "$WORK/output" | paste -sd ,)" "data.udp_port = 7701,get --bare"
 }
 
-test_a_recording_adds_names_and_removes_none() {
+test_a_new_list_gains_the_present_names_and_loses_the_others() {
 	net_create a
 	sed 's/get --raw/get --bare/' "$RECORD" >"$WORK/surface.txt"
-	look programs --record "$WORK/surface.txt" --add
-	expect_equal "lost lines" "$(comm -23 <(sort "$RECORD") <(sort "$WORK/surface.txt"))" ""
-	grep -q 'get --bare' "$WORK/surface.txt" || fail "a name that only an earlier release has is gone"
+	look programs --record "$WORK/surface.txt" --write
+	diff "$RECORD" "$WORK/surface.txt" >"$WORK/output" || fail "surface.txt is not what this build offers: run make reference"
 }
 
 # as_user FOLDER NAME COMMAND...

@@ -1,12 +1,12 @@
 # shellcheck shell=bash
 # SPDX-License-Identifier: BSD-3-Clause
 # These scenes bring a cluster into the states in which it shows its conditional fields. Each state lasts until the scene goes on, so
-# the speed of the machine does not matter. tests/surface/record plays them with a release, and test_surface.sh with this build.
+# the speed of the machine does not matter. tests/surface/list-names and test_surface.sh play them.
 
-# look STATE [OPTION...]: compares the state with the record, or adds it to the record if IS_RECORDING is set.
+# look STATE [OPTION...]: compares the state with surface.txt, or writes it there if IS_LISTING is set.
 look() {
-	in_net a python3 -B "$TOP/tests/surface/compare.py" --tree "${TREE:-$TOP}" --build "$BUILD" --replies "$WORK/replies" \
-		--wait $((80 * TIME_FACTOR)) ${IS_RECORDING:+--add} "$@"
+	in_net a python3 -B "$TOP/tests/surface/compare.py" --build "$BUILD" --replies "$WORK/replies" \
+		--wait $((80 * TIME_FACTOR)) ${IS_LISTING:+--write} "$@"
 }
 
 # keep_reply NAME COMMAND...: repeats the command until it succeeds, and keeps its JSON for `look replies`.

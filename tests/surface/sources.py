@@ -140,7 +140,7 @@ def metrics() -> Iterator[str]:
 
 
 def columns(godwitctl: pathlib.Path, command: str) -> Iterator[str]:
-    """Scripts cut tables by position, so a heading is one fact. Only --wide may get new columns, behind the others."""
+    """A heading is one fact, so that a column that moves shows too. Only --wide may get new columns, behind the others."""
     for heading in re.findall(r"^ *[A-Z][A-Z0-9/.-]+(?:  +[A-Z][A-Z0-9/.-]+)+ *$", output_of(godwitctl, *command.split()), re.M):
         if "--wide" in command:
             yield from (f"{number:02} {name}" for number, name in enumerate(heading.split(), 1))
