@@ -21,12 +21,14 @@ load_image() {
 	podman tag "$name" localhost/godwit:latest "localhost/godwit:$VERSION" || fail "cannot load $IMAGE_FILE: make container-test builds it"
 }
 
-# use_first_chart: FIRST_CHART is the chart of release 0.3.0, which had the first one.
-use_first_chart() {
-	FIRST_COMMIT=d8efbfc8 FIRST_CHART=$WORK/first-chart
-	git -C "$TOP" rev-parse -q --verify "$FIRST_COMMIT^{commit}" >/dev/null 2>&1 || skip "this clone lacks commit $FIRST_COMMIT: git fetch --unshallow"
-	mkdir "$FIRST_CHART"
-	git -C "$TOP" archive "$FIRST_COMMIT:scripts/container/chart" | tar -x -C "$FIRST_CHART"
+LAST_RELEASE=$(sed -n 's/^RELEASE_COMMIT := //p' "$TOP/scripts/targets.mk")
+
+# use_chart_of COMMIT: OLD_CHART is the chart of that commit.
+use_chart_of() {
+	OLD_CHART=$WORK/old-chart
+	git -C "$TOP" rev-parse -q --verify "$1^{commit}" >/dev/null 2>&1 || skip "this clone lacks commit $1: git fetch --unshallow"
+	mkdir "$OLD_CHART"
+	git -C "$TOP" archive "$1:scripts/container/chart" | tar -x -C "$OLD_CHART"
 }
 
 # expect_a_lock HOST[:PORT]: redis-py releases its lock by a script.

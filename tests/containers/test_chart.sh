@@ -80,7 +80,7 @@ test_nonsense_is_refused_with_its_reason() {
 
 test_a_stopped_pod_is_awaited_and_not_forgotten_for_away_seconds() {
 	render >"$WORK/rendered"
-	[[ $(options) != *away_ms* ]] || fail "the default names an option that the image of 0.4.0 refuses"
+	[[ $(options) != *away_ms* ]] || fail "the default sets cluster.away_ms"
 	render --set awaySeconds=600 >"$WORK/rendered"
 	expect_match "options" "$(options)" 'cluster.away_ms=600000 .*cluster.forget_ms=600000 '
 	render --set awaySeconds=0 >"$WORK/rendered"
@@ -121,15 +121,15 @@ clusterClients.enabled=true,users.enabled=true,networkPolicy.enabled=false,servi
 END
 }
 
-# Without the cluster, the chart cannot tell a new release from one of 0.3.0.
-test_a_rendering_adds_only_the_zone_to_the_options_of_the_first_chart() {
+# Without the cluster, the chart cannot tell a new release from a running one.
+test_a_rendering_has_the_options_of_the_last_release() {
 	local values before
-	use_first_chart
-	for values in mode=cache,image.tag=0.3.0 existingSecret=own,metrics.enabled=true,image.tag=0.3.0 users.enabled=true,tls.enabled=true; do
-		CHART=$FIRST_CHART render --set "$values" >"$WORK/rendered"
-		before=$(options)
-		render --set "$values,failureDomain=none" >"$WORK/rendered"
-		expect_equal "options with $values" "$(options)" "$before"
+	use_chart_of "$LAST_RELEASE"
+	for values in mode=cache existingSecret=own,metrics.enabled=true users.enabled=true,tls.enabled=true; do
+		CHART=$OLD_CHART render --set "$values" >"$WORK/rendered"
+		before=$(options | sed s/memcached.connections/tcp.connections/ | xargs -n 1 | sort)
+		render --set "$values" >"$WORK/rendered"
+		expect_equal "options with $values" "$(options | xargs -n 1 | sort)" "$before"
 	done
 }
 
@@ -195,15 +195,15 @@ END
 	render_subcharts "$apart" >"$WORK/rendered"
 	expect_match "the cache's Service" "$(rendered Service/shop-cache 'it["spec"]["selector"]')" "name': 'cache'"
 	render_subcharts cache.enabled=false,sessions.fullnameOverride=a >"$WORK/rendered"
-	expect_match "a single alias, as in 0.3.0" "$(rendered Service/a 'it["spec"]["selector"]')" "name': 'godwit'"
+	expect_match "a single alias" "$(rendered Service/a 'it["spec"]["selector"]')" "name': 'godwit'"
 }
 
-# `helm upgrade --reuse-values` renders the new templates with the old values.yaml.
+# `helm upgrade --reuse-values` renders the new templates with the values.yaml of the installation, which may be that of 0.3.0.
 test_the_values_of_the_first_chart_are_enough() {
 	local values
-	use_first_chart
+	use_chart_of d8efbfc8
 	cp -r "$CHART" "$WORK/chart"
-	cp "$FIRST_CHART/values.yaml" "$WORK/chart"
+	cp "$OLD_CHART/values.yaml" "$WORK/chart"
 	for values in mode=cache tls.enabled=true,tls.existingSecret=mine,users.enabled=true "$ALERTS" resources.limits.cpu=2 clusterClients.enabled=true,tls.enabled=true,tls.existingSecret=mine; do
 		CHART=$WORK/chart render --set "existingSecret=own,$values" >"$WORK/rendered"
 		render --set "existingSecret=own,$values" | diff - "$WORK/rendered" >"$WORK/output" || fail "the objects differ with $values"
@@ -292,10 +292,10 @@ minimum_of_partitions() {
 	rendered StatefulSet '[it["value"] for it in container["env"] if it["name"] == "GODWITD_STORAGE_PARTITIONS_MIN"], [it for it in container["args"] if "partitions" in it]'
 }
 
-# An exact number would keep the pods of an existing cluster from starting, and so would an argument that their image does not know.
+# An exact number would keep the pods of an existing cluster from starting.
 test_a_new_cluster_gets_256_partitions_by_a_minimum() {
 	local values
-	for values in mode={cache,store} image.tag={0.3.0,latest}; do
+	for values in mode={cache,store}; do
 		expect_equal "with $values" "$(minimum_of_partitions "$values")" "(['256'], [])"
 	done
 	expect_equal "with a number" "$(minimum_of_partitions options.storage.partitions=32)" "(['256'], ['--set=storage.partitions=32'])"
@@ -321,14 +321,22 @@ test_a_cache_keeps_order_by_key() {
 	expect_match "options" "$(options)" 'tcp.order=connection'
 }
 
-test_an_image_that_may_be_older_gets_no_order() {
+test_the_order_of_a_cache_can_be_left_to_the_node() {
 	local value
-	for value in image.tag={0.3.0,v0.3.0-2,latest,2026.01.05} "image.digest=sha256:$(printf %064d 0)" options.tcp.order={null,auto} 'options.tcp\.order=null'; do
-		render --set "mode=cache,image.tag=0.4.0,$value" >"$WORK/rendered"
+	for value in options.tcp.order={null,auto} 'options.tcp\.order=null'; do
+		render --set "mode=cache,$value" >"$WORK/rendered"
 		[[ $(options) != *tcp.order* ]] || fail "tcp.order is set with $value"
 	done
-	render --set mode=cache,image.tag=0.4.0 >"$WORK/rendered"
-	expect_match "options" "$(options)" 'tcp.order=key'
+}
+
+test_the_name_of_the_image_changes_no_option() {
+	local value before values=mode=cache,metrics.enabled=true,existingSecret=own
+	render --set $values >"$WORK/rendered"
+	before=$(options)
+	for value in image.tag={latest,2026.01.05} "image.digest=sha256:$(printf %064d 0)"; do
+		render --set "$values,$value" >"$WORK/rendered"
+		expect_equal "options with $value" "$(options)" "$before"
+	done
 }
 
 test_a_second_network_is_rendered() {

@@ -1,56 +1,36 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The chart in a real Kubernetes: upgrades from 0.3.0 through each later release, upgrades that it refuses, and the procedures of docs/operations.md.
+# The chart in a real Kubernetes: upgrades from the last release, upgrades that it refuses, and the procedures of docs/operations.md.
 # shellcheck source=tests/containers/release_lib.sh
 . "$(dirname "$0")/release_lib.sh"
 enter_fence
 
-LATER_COMMITS=(73f9f0b0 75986da8 127c450c)
-
-version_of() {
-	git -C "$TOP" show "$1:VERSION"
-}
-
-# import_image COMMIT: the repository is localhost/godwit-COMMIT, and the tag is its version.
-import_image() {
-	local image=localhost/godwit-$1 file=$BUILD/roots/containers/godwit-$1.tar
+# last_release_install [ARGUMENT...]: installs the chart and the image of the last release.
+last_release_install() {
+	local image=localhost/godwit-$LAST_RELEASE file=$BUILD/roots/containers/godwit-$LAST_RELEASE.tar
 	[ -f "$file" ] || skip "there is no $file: make container-test builds it, unless IMAGE_FILE is set"
+	use_chart_of "$LAST_RELEASE"
 	ctr --namespace k8s.io images import "$file" >/dev/null
-	ctr --namespace k8s.io images tag --force "$image:latest" "$image:$(version_of "$1")" >/dev/null
-}
-
-# first_release_install [ARGUMENT...]: installs the chart and the image of 0.3.0. Each later chart is then in $WORK/chart-COMMIT.
-first_release_install() {
-	local commit
-	use_first_chart
-	import_image "$FIRST_COMMIT"
-	for commit in "${LATER_COMMITS[@]}"; do
-		import_image "$commit"
-		mkdir "$WORK/chart-$commit"
-		git -C "$TOP" archive "$commit:scripts/container/chart" | tar -x -C "$WORK/chart-$commit"
-	done
-	CHART=$FIRST_CHART release_install --set "image.repository=localhost/godwit-$FIRST_COMMIT" "$@"
-	expect_match "the program" "$(in_pod 0 godwitd --version)" "$FIRST_COMMIT"
+	ctr --namespace k8s.io images tag --force "$image:latest" "$image:$(git -C "$TOP" show "$LAST_RELEASE:VERSION")" >/dev/null
+	CHART=$OLD_CHART release_install --set "image.repository=$image" "$@"
+	expect_match "the program" "$(in_pod 0 godwitd --version)" "$LAST_RELEASE"
 }
 
 all_secrets() {
 	kubectl get secrets --selector app.kubernetes.io/name=godwit --output 'jsonpath={.items[*].data}' | cksum
 }
 
-# With --reuse-values, the templates get none of the newer values.
-test_a_release_of_the_first_chart_upgrades_in_place() {
-	local secrets commit
-	first_release_install
+# A release that was first installed with 0.3.0 lacks the mark for later defaults, and must not get scripts by an upgrade.
+test_the_last_release_upgrades_in_place() {
+	local secrets
+	last_release_install
+	kubectl annotate service godwit-peers godwit/defaults- >/dev/null
 	secrets=$(all_secrets)
 	ledger_start_at_services
-	for commit in "${LATER_COMMITS[@]}"; do
-		replace_all_pods helm upgrade godwit "$WORK/chart-$commit" --reuse-values --set "image.repository=localhost/godwit-$commit"
-		expect_match "the program" "$(in_pod 0 godwitd --version)" "$commit"
-	done
 	replace_all_pods helm upgrade godwit "$CHART" --reuse-values --set image.repository=localhost/godwit
-	[[ $(in_pod 0 godwitd --version) != *$commit* ]] || fail "the pods have the old image"
+	[[ $(in_pod 0 godwitd --version) != *$LAST_RELEASE* ]] || fail "the pods have the old image"
 	expect_equal "secrets" "$(all_secrets)" "$secrets"
-	expect_match "a script, as before" "$(redis-cli -h "$SERVICE" eval 'return 1' 1 key)" NOPERM
+	expect_match "a script" "$(redis-cli -h "$SERVICE" eval 'return 1' 1 key)" NOPERM
 	release_upgrade
 	expect_match "the notes of the next upgrade" "$(cat "$WORK/notes")" 'Locks need scripts'
 	expect_no_loss
@@ -59,17 +39,15 @@ test_a_release_of_the_first_chart_upgrades_in_place() {
 
 # Without volumes, only the hand-overs and the copies keep the items.
 test_a_secure_release_gets_the_new_chart_and_then_the_new_image() {
-	local secrets commit
-	first_release_install "${SECURE[@]}" --set persistence.enabled=false --server-side=false
+	local secrets
+	last_release_install "${SECURE[@]}" --set persistence.enabled=false --server-side=false
 	secrets=$(all_secrets)
 	secret_of godwit-tls ca.crt >"$WORK/ca.crt"
 	ledger_start_as_shop
-	replace_all_pods release_upgrade --set image.tag=0.3.0
+	replace_all_pods release_upgrade
+	expect_match "the program under the new chart" "$(in_pod 0 godwitd --version)" "$LAST_RELEASE"
 	expect_a_clean_record
-	for commit in "${LATER_COMMITS[@]}"; do
-		replace_all_pods release_upgrade --set "image.repository=localhost/godwit-$commit,image.tag=$(version_of "$commit")"
-	done
-	replace_all_pods release_upgrade --set image.repository=localhost/godwit,image.tag=
+	replace_all_pods release_upgrade --set image.repository=localhost/godwit
 	expect_equal "secrets" "$(all_secrets)" "$secrets"
 	expect_no_loss
 	expect_a_clean_record
@@ -83,7 +61,7 @@ test_harmful_upgrades_are_refused() {
 	"$GODWITCTL" secure init "$WORK/own" localhost >/dev/null
 	"$GODWITCTL" user add "$WORK/own/users" prometheus read >"$WORK/own/prometheus.secret" 2>/dev/null
 	kubectl create secret generic with-guests --from-file "$WORK/own" >/dev/null
-	sed -i '/^#/d' "$WORK/own/users" # Release 0.3.0 wrote no comment.
+	sed -i '/^#/d' "$WORK/own/users"
 	kubectl create secret generic own --from-file "$WORK/own" >/dev/null
 	echo 'all write none *' >>"$WORK/own/users"
 	kubectl create secret generic with-all --from-file "$WORK/own" >/dev/null
@@ -91,9 +69,9 @@ test_harmful_upgrades_are_refused() {
 
 	expect_refused_upgrade metrics.enabled=true 'would lock out all clients'
 	release_upgrade --set metrics.enabled=true,existingSecret=with-guests
-	expect_refused_upgrade image.tag=latest 'would lock out all clients'
-	release_upgrade --set metrics.enabled=true,existingSecret=with-all,image.tag=0.3.0
-	release_upgrade --set image.tag="$VERSION"
+	expect_refused_upgrade options.users.guests=off 'would lock out all clients'
+	release_upgrade --set existingSecret=with-all,options.users.guests=off
+	release_upgrade --set options.users.guests=null
 	[[ $(kubectl get statefulset godwit -o json) != *users.guests* ]] || fail "an upgrade has added users.guests"
 	release_upgrade --set users.enabled=true,tls.enabled=true
 	expect_match "the notes" "$(cat "$WORK/notes")" 'WARNING: Clients still need no login'

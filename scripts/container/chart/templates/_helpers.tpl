@@ -50,13 +50,6 @@ annotations:
 godwit/{{ .Release.Namespace }}/{{ include "godwit.name" . }}
 {{- end -}}
 
-{{/* Not empty if the image is later than 0.3.0, which refuses newer options. A digest, or a tag that is no version, may name that release. */}}
-{{- define "godwit.hasLaterImage" -}}
-{{- $tag := .Values.image.tag | default .Chart.AppVersion | toString -}}
-{{- $version := regexFind "^v?[0-9]([.](0|[1-9][0-9]?)){2}" $tag | default "0.3.0" -}}
-{{- if and (not .Values.image.digest) (semverCompare ">0.3.0" $version) }}yes{{ end -}}
-{{- end -}}
-
 {{- define "godwit.image" -}}
 {{- with .Values.image -}}
 {{ .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}

@@ -96,7 +96,7 @@
 
 {{- /* These defaults give way to a variable in extraEnv, and to null in options. */ -}}
 {{- $defaults := dict -}}
-{{- if and (eq $values.mode "cache") (include "godwit.hasLaterImage" .) -}}
+{{- if eq $values.mode "cache" -}}
   {{- $_ := set $defaults "tcp.order" "key" -}}
 {{- end -}}
 {{- if ne (toString $values.failureDomain) "none" -}}
@@ -105,7 +105,7 @@
 {{- if and (not $values.users.enabled) (include "godwit.namesItsClients" .) (include "godwit.hasLaterDefaults" .) -}}
   {{- $_ := set $defaults "resp.scripts" "on" -}}
 {{- end -}}
-{{- if and $values.metrics.enabled (not $values.users.enabled) (include "godwit.hasLaterImage" .) -}}
+{{- if and $values.metrics.enabled (not $values.users.enabled) -}}
   {{- /* Whoever sets these two options arranges the login without the chart. Running pods that go by their file alone keep doing so. */ -}}
   {{- $given := dict -}}
   {{- include "godwit.flatten" (list $given "" $values.options) -}}

@@ -21,8 +21,7 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if the pods get the chart's storage.partitions_min. It is a variable, because an image of 0.6.0 or earlier ignores an unknown variable,
-     but refuses an unknown argument. Running members and volumes keep their number of partitions in spite of it.
+{{/* Not empty if the pods get the chart's storage.partitions_min. Running members and volumes keep their number of partitions in spite of it.
      Running pods that lack it do not get it, so that even a cluster without volumes has the same number after all its pods have ended. */}}
 {{- define "godwit.raisesPartitions" -}}
 {{- $running := include "godwit.running" . -}}
@@ -109,7 +108,6 @@
     {{- fail "Kubernetes lets no upgrade change persistence: follow \"More memory\" in docs/operations.md" -}}
   {{- end -}}
 
-  {{- /* The pods also lose users.guests when the image gets a digest, or a tag that is no version. */ -}}
   {{- $pod := toJson .spec.template -}}
   {{- $users := lookup "v1" "Secret" $.Release.Namespace (include "godwit.secret" $) | dig "data" "users" "" | b64dec -}}
   {{- $hadGuests := and (contains "--set=users.guests=on" $pod) (contains (include "godwit.guestsLine" $) $users) -}}

@@ -18,8 +18,7 @@ data:
 {{- $old := $running.data | default dict }}
 {{- $accounts := merge (dict "admin" (dict "right" "admin" "keys" (list "*"))) .Values.users.accounts }}
 {{- /* An immutable Secret gets at once what metrics will need. */}}
-{{- $isAhead := and $isBlind (include "godwit.hasLaterImage" .) }}
-{{- if or .Values.metrics.enabled $isAhead (and $running.immutable (hasKey $old "prometheus.secret")) }}
+{{- if or .Values.metrics.enabled $isBlind (and $running.immutable (hasKey $old "prometheus.secret")) }}
 {{- $_ := set $accounts "prometheus" (dict "right" "read" "keys" list) }}
 {{- end }}
 {{- $lines := ternary list (list "all write none *") .Values.users.enabled }}
