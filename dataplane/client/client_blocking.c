@@ -297,20 +297,15 @@ enum godwit_status godwit_set_with_flags(struct godwit *client, const void *key,
 	return store(client, operation, value, value_size, ttl_ms, result);
 }
 
-/* As long as a node does not know client flags, no item has any. */
 enum godwit_status godwit_get_with_flags(struct godwit *client, const void *key, size_t key_size,
 					 uint32_t *client_flags, struct godwit_result *result)
 {
 	struct godwit_operation operation = on_key(GODWIT_OP_GET_FLAGS, key, key_size);
-	/* The key may be among these values, and the second attempt still needs it. */
-	struct client_value *last_values = take_last_values(client);
 	struct godwit_result unwanted;
 
 	if (!result)
 		result = &unwanted;
-	if (run_one(client, &operation, result) == GODWIT_UNSUPPORTED)
-		godwit_get(client, key, key_size, result);
-	client_values_free(last_values);
+	run_one(client, &operation, result);
 	*client_flags = (uint32_t)result->number;
 	return result->status;
 }

@@ -24,7 +24,7 @@ static void outdate(struct godwit *client, struct client_session *session)
 		client->fetch.via = NULL;
 }
 
-/* A node that tells no tag is trusted only until the handle changes its cluster. */
+/* Takes the tag that the handles of this client share, and outdates the sessions with another. */
 static void follow_tag(struct godwit *client)
 {
 	struct client_known *known = &client->known;
@@ -36,8 +36,7 @@ static void follow_tag(struct godwit *client)
 	known->tag = tag;
 	for (uint32_t i = 0; i < CLIENT_BUCKET_COUNT; i++) {
 		for (struct client_session *at = client->buckets[i]; at; at = at->next_of_bucket) {
-			if (at->state == CLIENT_SESSION_OPEN && at->cluster_tag != tag &&
-			    (is_change || at->cluster_tag != WIRE_CLUSTER_UNTOLD))
+			if (at->state == CLIENT_SESSION_OPEN && at->cluster_tag != tag)
 				outdate(client, at);
 		}
 	}
@@ -200,9 +199,9 @@ bool client_known_admits(struct godwit *client, struct client_session *session, 
 	struct client_known *known = &client->known;
 
 	follow_tag(client);
-	if (tag == WIRE_CLUSTER_UNTOLD || known->tag == WIRE_CLUSTER_UNTOLD)
+	if (known->tag == WIRE_CLUSTER_UNTOLD)
 		return true;
-	if (tag == WIRE_CLUSTER_NONE_YET)
+	if (tag <= WIRE_CLUSTER_NONE_YET)
 		return false;
 	/* A change is final only with a session, because the other cluster may refuse the client. */
 	if (tag != known->tag && tag == known->cluster->granted_tag) {

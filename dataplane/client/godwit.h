@@ -246,7 +246,6 @@ enum godwit_opcode {
 	GODWIT_OP_EXISTS = 11,        /* returns the version, not the value */
 	GODWIT_OP_TTL = 12,           /* returns the time until expiry */
 
-	/* These need a cluster whose nodes all know them; otherwise the outcome is GODWIT_UNSUPPORTED. */
 	GODWIT_OP_FLUSH =
 		15, /* removes all items of the key's partition; see godwit_remove_all() */
 	GODWIT_OP_COUNT = 16,   /* like INCREMENT, for unsigned numbers: wraps at 2^64, ends at 0 */
@@ -266,16 +265,14 @@ enum godwit_opcode {
 	GODWIT_OP_TTL_SECONDS = 0x200,
 
 	/* These are for programs that copy items. They work like those with client flags, but the number also has GODWIT_ITEM_HASH if
-	 * the item is a hash of Redis' port. Storing a hash is GODWIT_UNSUPPORTED while the cluster has a member of release 0.3.0.
+	 * the item is a hash of Redis' port.
 	 */
 	GODWIT_OP_GET_ITEM = 0x501,
 	GODWIT_OP_SET_ITEM = 0x502,
 	GODWIT_OP_ADD_ITEM = 0x504,
 	GODWIT_OP_CAS_ITEM = 0x506,
 
-	/* This works like GODWIT_OP_CAS_FLAGS, but takes no ttl_ms: the item keeps its expiry exactly.
-	 * A node of release 0.4.0 or earlier answers GODWIT_UNSUPPORTED.
-	 */
+	/* This works like GODWIT_OP_CAS_FLAGS, but takes no ttl_ms: the item keeps its expiry exactly. */
 	GODWIT_OP_CAS_KEEP_TTL = 0x906,
 };
 
@@ -308,9 +305,9 @@ struct godwit_operation {
 };
 
 /* Sets the time to live of 'operation', whose opcode is set already, for godwit_execute() or
- * godwit_submit(). Beyond 49.7 days it is rounded to seconds, the opcode gets GODWIT_OP_TTL_SECONDS,
- * and the outcome is GODWIT_UNSUPPORTED unless all nodes know that. GODWIT_OK, or
- * GODWIT_INVALID_ARGUMENT if 'ttl_ms' is over GODWIT_TTL_MS_MAX (136 years): nothing was changed.
+ * godwit_submit(). Beyond 49.7 days it is rounded to seconds, and the opcode gets
+ * GODWIT_OP_TTL_SECONDS. GODWIT_OK, or GODWIT_INVALID_ARGUMENT if 'ttl_ms' is over
+ * GODWIT_TTL_MS_MAX (136 years): nothing was changed.
  */
 GODWIT_API enum godwit_status godwit_operation_set_ttl(struct godwit_operation *operation,
 						       uint64_t ttl_ms);

@@ -307,18 +307,16 @@ static uint32_t read_hex(const char *text, uint8_t *bytes, size_t room)
 	return size <= room ? (uint32_t)size : 0;
 }
 
-/* Checks the cluster of an answer with a ticket, and keeps its list of addresses. A node up to
- * release 0.6.0 tells neither.
- */
+/* Checks the cluster of an answer with a ticket, and keeps its list of addresses. */
 static enum godwit_status read_cluster(struct tls_login *login, const struct admin *admin,
 				       const char *body)
 {
 	const char *id = value_of(body, "\"cluster_id\""), *list = value_of(body, "\"logins\"");
-	const uint32_t tag = id[0] ? wire_cluster_tag(strtoull(id, NULL, 16)) : WIRE_CLUSTER_UNTOLD;
+	const uint32_t tag = wire_cluster_tag(strtoull(id, NULL, 16));
 	bool is_quoted = false;
 	size_t size = 0;
 
-	if (tag != WIRE_CLUSTER_UNTOLD && login->cluster_tag && tag != login->cluster_tag)
+	if (login->cluster_tag && tag != login->cluster_tag)
 		return fail(login, admin, GODWIT_NO_SERVER,
 			    "it is no member of this client's cluster");
 	for (const char *at = list; tag > WIRE_CLUSTER_NONE_YET && *at && (is_quoted || *at != ']');

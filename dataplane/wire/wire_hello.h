@@ -19,7 +19,7 @@ struct wire_hello {
 	bool wants_cluster;
 };
 
-/* A tag names a cluster in 32 bits. Nodes up to release 0.6.0 tell none, and echo the sequence 0. */
+/* A tag names a cluster in 32 bits. A client has this one until a member has told its own. */
 #define WIRE_CLUSTER_UNTOLD 0u
 /* A node tells this until it is a member of a cluster. */
 #define WIRE_CLUSTER_NONE_YET 1u

@@ -86,16 +86,7 @@ class AsyncClient:
 
     def cas(self, key: Key, value: Value, version: int, ttl: Optional[float] = None,
             flags: Optional[int] = None, *, keep_ttl: bool = False) -> Call[Optional[int]]:
-        if keep_ttl:
-            for_old_node = operation.cas_keeping_ttl(key, value, version, ttl, flags)
-            wanted = operation.CasKeepingExpiry(key, value, version, flags)
-
-            async def store() -> Optional[int]:
-                stored = await self._run(wanted)
-                return await self._run(for_old_node(await self.ttl(key))) if stored == 0 else stored
-
-            return self._begin(lambda loop: call_of(loop.create_task(store())))
-        return self._run(operation.cas(key, value, version, ttl, flags))
+        return self._run(operation.cas(key, value, version, ttl, flags, keep_ttl=keep_ttl))
 
     def append(self, key: Key, value: Value) -> Call[Optional[int]]:
         return self._run(operation.append(key, value))

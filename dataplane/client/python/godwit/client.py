@@ -90,13 +90,8 @@ class Client:
             flags: Optional[int] = None, *, keep_ttl: bool = False) -> Optional[int]:
         """Stores a value if the item still has this version. Returns the new version; None if the item was changed or deleted.
 
-        With 'keep_ttl' the item keeps its expiry exactly. At a node of release 0.4.0 or earlier the client has to read the time to
-        live first, and the item expires later by about a round trip."""
-        if keep_ttl:
-            for_old_node = operation.cas_keeping_ttl(key, value, version, ttl, flags)
-            stored = self._run(operation.CasKeepingExpiry(key, value, version, flags))
-            return self._run(for_old_node(self.ttl(key))) if stored == 0 else stored
-        return self._run(operation.cas(key, value, version, ttl, flags))
+        With 'keep_ttl' the item keeps its expiry exactly."""
+        return self._run(operation.cas(key, value, version, ttl, flags, keep_ttl=keep_ttl))
 
     def append(self, key: Key, value: Value) -> Optional[int]:
         """Adds bytes at the end of a value. Returns the new version; None if there is no such key."""

@@ -216,32 +216,14 @@ def replace(key: Key, value: Value, ttl: Optional[float] = None, flags: Optional
     return Operation(Opcode.REPLACE, key, _version, None, value=value, ttl=ttl, flags=flags)
 
 
-def cas(key: Key, value: Value, version: int, ttl: Optional[float] = None, flags: Optional[int] = None) -> Operation[Optional[int]]:
-    return Operation(Opcode.CAS, key, _version, None, value=value, ttl=ttl, version=_checked_version(version), flags=flags)
-
-
-class CasKeepingExpiry(Operation[Optional[int]]):
-    """The owner keeps the item's expiry. The outcome is 0 if that node is too old for this; cas_keeping_ttl() is for it."""
-    __slots__ = ()
-
-    def __init__(self, key: Key, value: Value, version: int, flags: Optional[int]) -> None:
-        super().__init__(Opcode.CAS, key, _version, None, value=value, version=_checked_version(version), flags=flags)
-        self.native.opcode = Opcode.CAS_KEEP_TTL
-
-    def outcome(self, result: native.Result) -> Optional[int]:
-        return 0 if result.status == Status.UNSUPPORTED else super().outcome(result)
-
-
-def cas_keeping_ttl(key: Key, value: Value, version: int, ttl: Optional[float],
-                    flags: Optional[int]) -> Callable[[Optional[float]], Operation[Optional[int]]]:
-    """Checks the arguments of cas(keep_ttl=True). Returns a function that makes the operation from the result of ttl(key).
-
-    That result cannot be out of date if the operation succeeds, because each change of the expiry also changes the version."""
-    if ttl is not None:
+def cas(key: Key, value: Value, version: int, ttl: Optional[float] = None, flags: Optional[int] = None, *,
+        keep_ttl: bool = False) -> Operation[Optional[int]]:
+    if keep_ttl and ttl is not None:
         raise ValueError("give either 'ttl' or 'keep_ttl', not both")
-    data = encode_value(value)
-    cas(key, data, version, None, flags)
-    return lambda left: cas(key, data, version, None if left == math.inf else max(left or 0, 0.001), flags)
+    wanted = Operation(Opcode.CAS, key, _version, None, value=value, ttl=ttl, version=_checked_version(version), flags=flags)
+    if keep_ttl:
+        wanted.native.opcode = Opcode.CAS_KEEP_TTL
+    return wanted
 
 
 def append(key: Key, value: Value) -> Operation[Optional[int]]:

@@ -99,7 +99,7 @@ struct fake_server {
 	bool tells;          /* HELLO_REPLY has the new fields */
 	uint32_t tells_node; /* added to the number of the node that it names */
 	uint64_t started_us;
-	/* Each node tells this tag of its cluster. 0 is what a node of release 0.6.0 tells. */
+	/* Each node tells this tag of its cluster. */
 	uint32_t cluster_tags[FAKE_NODE_MAX];
 	/* These nodes, a bit each, grant no session. */
 	uint32_t refusing;

@@ -373,27 +373,6 @@ static void a_result_lasts_through_a_batch_that_waits_midway(void)
 	fake_server_destroy(fake);
 }
 
-static bool refuse_once(struct fake_server *fake, struct fake_port *port,
-			const struct wire_header *header, const uint8_t *bytes, size_t size)
-{
-	fake->intercept = NULL;
-	fake_server_refuse(fake, port, header, bytes, size, WIRE_UNSUPPORTED, NULL, 0);
-	return true;
-}
-
-static void a_result_lasts_through_a_call_that_asks_twice(void)
-{
-	struct godwit_result read;
-	struct fake_server *fake = open_and_read(&read);
-	uint32_t flags;
-
-	fake->intercept = refuse_once;
-	CU_ASSERT_EQUAL(godwit_get_with_flags(fake->client, read.value, 4, &flags, &read),
-			GODWIT_OK);
-	CU_ASSERT_TRUE(is_value(&read, "self"));
-	fake_server_destroy(fake);
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -415,7 +394,6 @@ int main(void)
 		UNIT_TEST(every_status_has_a_text),
 		UNIT_TEST(a_result_may_be_the_next_calls_key_and_value),
 		UNIT_TEST(a_result_lasts_through_a_batch_that_waits_midway),
-		UNIT_TEST(a_result_lasts_through_a_call_that_asks_twice),
 		{ NULL, NULL },
 	};
 

@@ -603,13 +603,15 @@ static void a_write_in_doubt_is_not_repeated_in_another_cluster(void)
 
 /* ---- nodes that tell no cluster ---- */
 
-static void nodes_of_the_last_release_serve_beside_new_ones(void)
+static void a_node_that_tells_no_tag_gets_no_request(void)
 {
 	struct fake_server *fake = open_used(3, 0, NULL);
+	uint64_t before;
 
 	replace(fake, 2, WIRE_CLUSTER_UNTOLD);
-	CU_ASSERT_EQUAL(set_in(fake, 2), GODWIT_OK);
-	CU_ASSERT(requests_at(fake, 2) > 0);
+	before = fake->version;
+	CU_ASSERT_NOT_EQUAL(set_in(fake, 2), GODWIT_OK);
+	CU_ASSERT_EQUAL(fake->version, before);
 	fake_server_destroy(fake);
 }
 
@@ -858,7 +860,7 @@ int main(void)
 		UNIT_TEST(short_and_rare_calls_find_a_new_cluster),
 		UNIT_TEST(a_rival_is_taken_after_ten_seconds),
 		UNIT_TEST(the_old_cluster_gets_no_request_after_a_change),
-		UNIT_TEST(nodes_of_the_last_release_serve_beside_new_ones),
+		UNIT_TEST(a_node_that_tells_no_tag_gets_no_request),
 		UNIT_TEST(a_client_that_came_before_its_cluster_learns_it),
 		UNIT_TEST(a_new_handle_needs_no_given_node),
 		UNIT_TEST(an_idle_handle_follows_the_others_to_new_hosts),
