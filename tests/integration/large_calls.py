@@ -135,25 +135,21 @@ def held(relay: Relay) -> None:
     assert any(keeps_series() for _ in range(5))
 
 
-def dates(relay: Relay, wait_s: float = 0.3, error_s: float = 0.15) -> None:
-    """The relay delays an import's write, by too little for a correction."""
+def dates(relay: Relay) -> None:
+    """The relay delays an import's write by twice the error that its date may have."""
     def delays(packet: bytes) -> bool:
         if waits and is_of(packet, REQUEST, SET):
             time.sleep(waits.pop())
         return False
 
     for size in 100, 5000, 65535, 100000:
-        waits, date = [wait_s], int(time.time()) + 100
+        waits, date = [0.3], int(time.time()) + 100
         line = json.dumps({"key": "dated", "value": "v" * size, "expires_at_ms": 1000 * date})
         with relay.client(delays) as client:
             subprocess.run([os.environ["GODWITCTL"], "--server", RELAY[0], "import"], input=line.encode(), check=True)
             assert not waits and client.get("dated") == b"v" * size
             before, left, after = time.time(), client.ttl("dated") or 0, time.time()
-            assert before + left - error_s < date < after + left + 1, (size, before + left - date)
-
-
-def corrected_dates(relay: Relay) -> None:
-    dates(relay, 0.7, 0.55)
+            assert before + left - 0.15 < date < after + left + 1, (size, before + left - date)
 
 
 def loss(relay: Relay) -> None:

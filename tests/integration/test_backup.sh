@@ -283,14 +283,6 @@ test_a_cluster_of_two_releases_is_backed_up_and_restored() {
 	done
 }
 
-test_nodes_without_pages_of_values_are_backed_up_and_restored() {
-	use_release 73f9f0b0
-	GODWITD=$OLD_GODWITD backed_up_single 1000
-	expect_numbered_items 1000 "$WORK/backup"
-	at 1 flush
-	expect_outcome 0 'not confirmed that the items fit.*1000 items stored' at 1 restore "$WORK/backup"
-}
-
 refuses_new_keys() {
 	! numbered_items 20 | sed "s/kept:/new$RANDOM:/" | item a import 2>"$WORK/output" && grep -q 'memory is full' "$WORK/output"
 }

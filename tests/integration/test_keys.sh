@@ -116,8 +116,6 @@ test_the_admin_address_is_enough() {
 	play_distant_node 's/"boot_id": *"[^"]*"/"boot_id": "1"/'
 	expect_equal "through a tunnel" "$(code_of ctl a -a 127.0.0.1:7790 set k wrong)" 2
 	expect_match "reason" "$(cat "$WORK/output")" 'another node answers there'
-	play_distant_node s/boot_id/other/
-	expect_equal "to a node of 0.5.0" "$(code_of ctl a -a 127.0.0.1:7790 --timeout 500ms set k wrong)" 3
 	expect_equal "with a dead admin address" "$(code_of ctl a -a 127.0.0.1:7791 --timeout 500ms get k)" 3
 	expect_match "its error" "$(cat "$WORK/output")" '127.0.0.1:7791'
 

@@ -5,8 +5,6 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
 . "$(dirname "$0")/cluster_lib.sh"
-# shellcheck source=tests/integration/release_lib.sh
-. "$(dirname "$0")/release_lib.sh"
 
 # calls NETWORK NODE CHECK...
 calls() {
@@ -43,20 +41,6 @@ test_a_refused_upload_goes_on_with_one_part() {
 test_values_stay_whole_with_one_percent_loss() {
 	node_on_sockets
 	calls a 127.0.0.1 loss
-}
-
-test_a_node_of_0_4_0_is_asked_in_the_same_way() {
-	use_release 73f9f0b0
-	GODWITD=$OLD_GODWITD node_on_sockets
-	calls a 127.0.0.1 eager guess direct corrected_dates
-}
-
-test_a_client_of_0_4_0_reads_past_the_descriptor() {
-	use_release 73f9f0b0
-	node_on_sockets
-	head -c 100000 /dev/urandom >"$WORK/value"
-	in_net a "${OLD_GODWITD%d}ctl" --server 127.0.0.1 set k - <"$WORK/value" >"$WORK/output"
-	in_net a "${OLD_GODWITD%d}ctl" --server 127.0.0.1 get k --raw | cmp - "$WORK/value" || fail "the value differs"
 }
 
 # A veth does not cut a series for af_packet, so the node would drop it as one oversized frame.

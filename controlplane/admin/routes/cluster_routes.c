@@ -29,7 +29,7 @@ static void handle_cluster(void *context, const struct admin_request *request,
 {
 	(void)request;
 	reply->json = cluster_json(context);
-	/* Tells godwitctl that this release has /v1/security. */
+	/* Without this field, godwitctl 0.7.0 skips all findings on certificates. */
 	json_object_set_new(reply->json, "reports_security", json_true());
 }
 

@@ -252,7 +252,7 @@ json_t *hot_keys_merge_json(const json_t *answers)
 			 inspection_nodes_json(answers));
 }
 
-/* Returns the names of the nodes that have not answered, or whose release knows no old secrets. */
+/* Returns the names of the nodes that have not answered. */
 static json_t *unchecked_json(const json_t *answers)
 {
 	json_t *names = json_array();

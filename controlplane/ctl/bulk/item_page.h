@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Decodes a page of GET /v1/keys, in any form that a release sends: see util/key_pack.h. */
+/* Decodes a packed page of GET /v1/keys: see util/key_pack.h. */
 #ifndef CONTROLPLANE_CTL_ITEM_PAGE_H
 #define CONTROLPLANE_CTL_ITEM_PAGE_H
 

@@ -19,17 +19,9 @@
 /* The item clock is read so many times, and the fastest answer counts for so long. */
 #define CLOCK_READINGS 3u
 #define CLOCK_VALID_MS 10000u
-/* A cluster that takes no dates counts a time to live from when the value has arrived. After a
- * slice that took longer than this, the expiry is set again.
- */
-#define LATE_MS 500u
-/* Such a correction may be late itself. */
-#define CORRECTIONS_MAX 2u
 
 struct entry {
 	struct item_line item;
-	/* The writer's last write of the key has made this version. */
-	uint64_t version;
 	uint64_t line;
 	uint64_t start_line; /* of the first line with this key */
 	uint32_t line_count; /* with this key */
@@ -57,13 +49,9 @@ struct item_writer {
 	struct transfer *transfer;
 	struct write_job *job;
 
-	bool sends_dates;
 	/* The cluster's item clock is at least so far ahead of this host's wall clock. */
 	int64_t clock_ahead_ms;
 	uint64_t clock_read_ms;
-
-	/* The batch may have so many further rounds of corrections. */
-	uint32_t corrections_left;
 };
 
 /* ---- the cluster's clock ---- */
@@ -89,7 +77,7 @@ static void take_reading(void *context, size_t i, const struct godwit_result *re
 		MAX(writer->clock_ahead_ms, (int64_t)(result->ttl_ms - writer->transfer->now_ms));
 }
 
-/* Returns false after a failure. It is none that a cluster refuses to tell its clock. */
+/* Returns false after a failure. */
 static bool read_clock(struct item_writer *writer)
 {
 	const struct transfer_job reading = { 1, writer, describe_reading, take_reading };
@@ -101,12 +89,12 @@ static bool read_clock(struct item_writer *writer)
 	if (!has_dates || command_unix_ms() - writer->clock_read_ms < CLOCK_VALID_MS)
 		return true;
 	writer->clock_ahead_ms = INT64_MIN;
-	writer->sends_dates = true;
-	for (uint32_t i = 0; i < CLOCK_READINGS && writer->sends_dates; i++)
-		writer->sends_dates = transfer_run(transfer, &reading);
+	for (uint32_t i = 0; i < CLOCK_READINGS; i++) {
+		if (!transfer_run(transfer, &reading))
+			return false;
+	}
 	writer->clock_read_ms = transfer->now_ms;
-	return writer->sends_dates || transfer->status == GODWIT_UNSUPPORTED ||
-	       transfer->status == GODWIT_BAD_REQUEST || transfer->status == GODWIT_DENIED;
+	return true;
 }
 
 /* ---- storing a batch ---- */
@@ -116,7 +104,7 @@ static void describe(const struct item_writer *writer, struct entry *entry,
 		     enum godwit_opcode opcode, struct godwit_operation *operation)
 {
 	const struct item_line *item = &entry->item;
-	uint64_t now_ms = writer->transfer->now_ms, ttl_ms = item->ttl_ms;
+	const uint64_t now_ms = writer->transfer->now_ms;
 
 	entry->has_expired = item->expires_at_ms != 0 && item->expires_at_ms <= now_ms;
 	operation->opcode = entry->has_expired ? GODWIT_OP_DELETE : opcode;
@@ -124,16 +112,14 @@ static void describe(const struct item_writer *writer, struct entry *entry,
 	operation->key_size = item->key_size;
 	if (entry->has_expired)
 		return;
-	if (item->expires_at_ms != 0)
-		ttl_ms = MIN(item->expires_at_ms - now_ms, GODWIT_TTL_MS_MAX);
-	if (item->expires_at_ms != 0 && writer->sends_dates) {
+	if (item->expires_at_ms != 0) {
+		const uint64_t ttl_ms = MIN(item->expires_at_ms - now_ms, GODWIT_TTL_MS_MAX);
+
 		operation->opcode |= CLIENT_OP_BY_CLOCK;
 		operation->initial = MAX((int64_t)(now_ms + ttl_ms) + writer->clock_ahead_ms, 1);
 	} else {
-		godwit_operation_set_ttl(operation, ttl_ms);
+		godwit_operation_set_ttl(operation, item->ttl_ms);
 	}
-	if (opcode == GODWIT_OP_TOUCH)
-		return;
 	operation->value = item->value;
 	operation->value_size = item->value_size;
 	operation->delta = item->flags | (item->is_hash ? GODWIT_ITEM_HASH : 0);
@@ -169,35 +155,14 @@ static bool describe_set(void *context, size_t i, struct godwit_operation *opera
 	return true;
 }
 
-/* A touch takes no condition, so a job that keeps other clients' values stores its own again. */
-static bool describe_correction(void *context, size_t i, struct godwit_operation *operation,
-				size_t *reply_size)
-{
-	struct item_writer *writer = context;
-	struct entry *entry = &writer->stored->entries[i];
-
-	(void)reply_size;
-	if (entry->is_done)
-		return false;
-	describe(writer, entry, writer->job->keeps_present ? GODWIT_OP_CAS_ITEM : GODWIT_OP_TOUCH,
-		 operation);
-	operation->version = entry->version;
-	return true;
-}
-
 static void take_write(void *context, size_t i, const struct godwit_result *result)
 {
 	struct item_writer *writer = context;
 	struct entry *entry = &writer->stored->entries[i];
-	const bool is_late = result->status == GODWIT_OK && entry->item.expires_at_ms != 0 &&
-			     !entry->has_expired && !writer->sends_dates &&
-			     writer->transfer->took_ms > LATE_MS;
 
-	entry->version = result->version;
 	if (result->status == GODWIT_EXISTS_ALREADY)
 		writer->job->kept += entry->line_count;
-	if (!is_late || writer->corrections_left == 0)
-		finish_entry(writer->job, entry);
+	finish_entry(writer->job, entry);
 }
 
 static bool describe_look(void *context, size_t i, struct godwit_operation *operation,
@@ -247,22 +212,17 @@ static enum ctl_exit fail_to_store(struct item_writer *writer)
 
 static enum ctl_exit store_batch(struct item_writer *writer)
 {
-	struct transfer_job writes = { writer->stored->count, writer,
-				       writer->job->keeps_present ? describe_add : describe_set,
-				       take_write };
+	const struct transfer_job writes = {
+		writer->stored->count, writer,
+		writer->job->keeps_present ? describe_add : describe_set, take_write
+	};
 	const struct transfer_job looks = { writer->stored->count, writer, describe_look,
 					    take_look };
 
 	if (writer->job->room)
 		return transfer_run(writer->transfer, &looks) ? CTL_OK : fail_to_store(writer);
-	if (!read_clock(writer))
+	if (!read_clock(writer) || !transfer_run(writer->transfer, &writes))
 		return fail_to_store(writer);
-	for (uint32_t round = 0; round <= CORRECTIONS_MAX; round++) {
-		writer->corrections_left = CORRECTIONS_MAX - round;
-		if (!transfer_run(writer->transfer, &writes))
-			return fail_to_store(writer);
-		writes.describe = describe_correction;
-	}
 	progress_show(&writer->job->progress);
 	return CTL_OK;
 }

@@ -129,14 +129,6 @@ static enum ctl_exit get_page(struct key_listing *listing)
 		return CTL_OK;
 	if (listing->retry)
 		return admin_retry_get(listing->retry, path_of(listing, path), &listing->page);
-	if (listing->form == KEY_LISTING_PACKED) {
-		enum ctl_exit code =
-			admin_get_if_known(listing->ctl, path_of(listing, path), &listing->page);
-
-		if (code != CTL_OK || listing->page)
-			return code;
-		listing->form = KEY_LISTING_KEYS;
-	}
 	return admin_get(listing->ctl, path_of(listing, path), &listing->page);
 }
 

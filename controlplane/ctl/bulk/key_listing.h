@@ -13,7 +13,7 @@
 enum key_listing_form {
 	KEY_LISTING_KEYS,
 	KEY_LISTING_COUNT,
-	KEY_LISTING_PACKED, /* nodes of older releases give KEYS instead */
+	KEY_LISTING_PACKED,
 };
 
 struct key_listing {

@@ -13,14 +13,14 @@
 /* The clock of this host may differ so much from the cluster's. */
 #define CLOCK_ERROR_MS_MAX 5000u
 
-/* A backup has dates by this host's clock, so a wrong one would make living items count as expired. Release 0.3.0 tells no time. */
+/* A backup has dates by this host's clock, so a wrong one would make living items count as expired. */
 static enum ctl_exit check_clock(struct ctl *ctl, const json_t *cluster, uint64_t asked_ms)
 {
 	uint64_t there_ms = json_integer_at(cluster, "cluster.now_unix_ms");
 	uint64_t answered_ms = command_unix_ms();
 	bool is_ahead = asked_ms > there_ms + CLOCK_ERROR_MS_MAX;
 
-	if (there_ms == 0 || (!is_ahead && answered_ms + CLOCK_ERROR_MS_MAX >= there_ms))
+	if (!is_ahead && answered_ms + CLOCK_ERROR_MS_MAX >= there_ms)
 		return CTL_OK;
 	return command_fail(ctl, CTL_ERROR,
 			    "the clock of this host is %" PRIu64 " s %s the cluster's, so items "

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Finds the owner in the map, and limits the time that is lost on members which give no pages:
- * those of release 0.4.0, and those behind a firewall.
+/* Finds the owner in the map, and limits the time that is lost on members which give no pages, such
+ * as those behind a firewall.
  */
 #include "controlplane/ctl/bulk/owner_pages.h"
 

@@ -33,7 +33,7 @@ void room_check_spread(struct room_check *check, double bytes, double entries);
 
 enum room_verdict {
 	ROOM_SUFFICES,
-	/* The cluster has not answered, its moves do not end, or its leader has release 0.4.0. */
+	/* The cluster has not answered, or its moves do not end. */
 	ROOM_UNCHECKED,
 	ROOM_NEEDS_EVICTIONS,
 	ROOM_LACKS,

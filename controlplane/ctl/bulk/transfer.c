@@ -119,7 +119,7 @@ static bool notify_of_restore(struct admin_retry *retry)
 	return is_taken;
 }
 
-/* A restore goes on without a notice, because only a nearly full cluster needs one, and release 0.3.0 takes none. */
+/* A restore goes on without a notice, because only a nearly full cluster needs one. */
 static void give_notice(struct transfer *transfer)
 {
 	const uint64_t asked_ms = command_steady_ms();
@@ -157,7 +157,7 @@ static size_t take_results(struct transfer *transfer, const struct transfer_job 
 		uint16_t index = transfer->indexes[i];
 
 		if (status == GODWIT_OK || status == GODWIT_NOT_FOUND ||
-		    status == GODWIT_EXISTS_ALREADY || status == GODWIT_VERSION_MISMATCH) {
+		    status == GODWIT_EXISTS_ALREADY) {
 			job->take(job->context, index, &transfer->results[i]);
 		} else if (is_to_repeat(transfer, status, index)) {
 			transfer->indexes[repeated++] = index;
@@ -228,10 +228,6 @@ static const char *advice_for(enum godwit_status status, size_t key_size)
 		return "; run godwitctl cluster check";
 	case GODWIT_DENIED:
 		return "; users.file does not give this user the right or the key";
-	case GODWIT_UNSUPPORTED:
-		return "; a member has an older release, which knows neither client flags nor "
-		       "times "
-		       "to live over 49.7 days: upgrade it first";
 	default:
 		return may_pass(status) ? "; run godwitctl cluster check, or raise --timeout" : "";
 	}

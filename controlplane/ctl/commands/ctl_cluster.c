@@ -151,8 +151,6 @@ static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detaile
 	size_t i, k;
 	bool has_bad_file = false, needs_all;
 
-	if (!json_is_true_at(cluster, "reports_security"))
-		return;
 	if (!is_detailed)
 		admin_get_quietly(ctl, "/v1/security/local", &own);
 	json_array_foreach(json_value_at(own, "findings"), k, finding)
@@ -172,8 +170,7 @@ static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detaile
 	{
 		if (doubts && json_is_string(json_object_get(node, "error")))
 			advise(doubts, node, "ports_unknown",
-			       "its ports and certificates are not known: it does not answer, or "
-			       "runs an older release");
+			       "its ports and certificates are not known: it does not answer");
 		json_array_foreach(json_value_at(node, "findings"), k, finding)
 		{
 			const char *kind = json_text_at(finding, "kind");
@@ -289,15 +286,12 @@ static void take_load(json_t *node, json_t *told)
 	json_object_update_existing(node, told);
 }
 
-/* A node of release 0.6.0 or earlier answers without these fields. */
 static void take_release(json_t *node, json_t *told)
 {
-	const char *release = json_text_at(told, "release");
-
 	if (json_is_string(json_value_at(told, "error")))
 		return;
 	json_object_update_new(node,
-			       json_pack("{ss sO?}", "release", release[0] ? release : "older",
+			       json_pack("{ss sO?}", "release", json_text_at(told, "release"),
 					 "port_kind", json_value_at(told, "port_kind")));
 }
 
@@ -729,9 +723,8 @@ const struct command commands_cluster[] = {
 	  "ITEMS and BYTES include replicas. Small changes, and those of a node that evicts, can "
 	  "take a minute or more to show: godwitctl top asks each node.\n"
 	  "--wide adds workers, weight, the address of the bus, the release and the kind of data "
-	  "port. It asks each node for the last two,\n"
-	  "and the release is \"older\" if a node does not tell it. The JSON also tells whether a "
-	  "node is flapping or has a broken link.\n",
+	  "port. It asks each node for the last two.\n"
+	  "The JSON also tells whether a node is flapping or has a broken link.\n",
 	  run_nodes, COMMAND_LOOKS },
 	{ "partitions", "[--of NODE]", "list the partitions, their owners and their load",
 	  "owned: the owner serves it. migrating: the owner serves it while it moves to another "

@@ -37,7 +37,6 @@ struct export
 	struct ctl *ctl;
 	struct transfer *transfer;
 	struct export_job *job;
-	enum godwit_opcode get; /* without client flags where the cluster does not know them */
 	int write_error;
 
 	struct item_page page;
@@ -117,7 +116,7 @@ static bool describe_get(void *context, size_t i, struct godwit_operation *opera
 	const struct export *export = context;
 	const struct entry *entry = &export->entries[i];
 
-	operation->opcode = export->get;
+	operation->opcode = GODWIT_OP_GET_ITEM;
 	operation->key = entry->listed.key;
 	operation->key_size = entry->listed.key_size;
 	*reply_size = entry->listed.value_size;
@@ -188,11 +187,6 @@ static bool get_values(struct export *export)
 {
 	const struct transfer_job gets = { export->count, export, describe_get, take_value };
 
-	if (transfer_run(export->transfer, &gets))
-		return true;
-	if (export->transfer->status != GODWIT_UNSUPPORTED || export->get == GODWIT_OP_GET)
-		return false;
-	export->get = GODWIT_OP_GET;
 	return transfer_run(export->transfer, &gets);
 }
 
@@ -263,7 +257,6 @@ enum ctl_exit export_run(struct transfer *transfer, struct key_listing *listing,
 	export->ctl = transfer->ctl;
 	export->transfer = transfer;
 	export->job = job;
-	export->get = GODWIT_OP_GET_ITEM;
 	code = export_pages(export, listing);
 	job->failed = count_failed(export);
 	item_page_close(&export->page);

@@ -250,10 +250,6 @@ static enum ctl_exit run_flush(struct ctl *ctl, int argc, char **argv)
 	godwit_close(client);
 	if (status == GODWIT_OK)
 		return CTL_OK;
-	if (status == GODWIT_UNSUPPORTED)
-		return command_fail(ctl, item_view_exit(status),
-				    "nothing was deleted: a member has an older release, which "
-				    "cannot do it; upgrade it first");
 	if (status == GODWIT_TOO_FEW_COPIES)
 		return command_fail(ctl, item_view_exit(status),
 				    "not all partitions were emptied, because some have fewer copies "

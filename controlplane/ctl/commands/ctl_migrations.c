@@ -359,7 +359,6 @@ static enum ctl_exit run_rebalance(struct ctl *ctl, int argc, char **argv)
 		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	if (by && !is_by_load && strcmp(by, "count") != 0)
 		return command_usage(ctl, "--by %s: expected count or load", by);
-	/* Older releases refuse the field "by". */
 	request = json_pack("{sb ss*}", "dry_run", is_dry, "by", is_by_load ? by : NULL);
 	code = admin_post(ctl, "/v1/rebalance", request, &reply);
 	json_decref(request);

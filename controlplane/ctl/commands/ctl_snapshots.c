@@ -36,31 +36,12 @@ static bool has_file(const json_t *node)
 	return json_value_at(node, "file.age_ms") != NULL;
 }
 
-/* A node of release 0.6.0 tells no totals, and its numbers leave former partitions out. */
-static uint64_t count_partitions(const json_t *node)
-{
-	return MAX(json_integer_at(node, "file.all_partitions"),
-		   json_integer_at(node, "file.partitions"));
-}
-
-static void format_partitions(const struct json_cell *cell)
-{
-	fprintf(cell->out, "%" PRIu64, count_partitions(cell->row));
-}
-
-static void format_items(const struct json_cell *cell)
-{
-	fprintf(cell->out, "%" PRIu64,
-		MAX(json_integer_at(cell->row, "file.all_items"),
-		    json_integer_at(cell->row, "file.items")));
-}
-
 static const struct json_column node_columns[] = {
 	{ "NODE", "name", .format = json_cell_text },
 	{ "STATE", "state", .format = json_cell_text },
 	{ ">AGE", "file.age_ms", .format = json_cell_duration, .is_known = has_file },
-	{ ">PARTITIONS", "", .format = format_partitions },
-	{ ">ITEMS", "", .format = format_items },
+	{ ">PARTITIONS", "file.all_partitions", .format = json_cell_integer },
+	{ ">ITEMS", "file.all_items", .format = json_cell_integer },
 	{ ">SIZE", "file.bytes", .format = json_cell_bytes },
 	{ "FILE", "path", .format = json_cell_text },
 	{ 0 },
@@ -80,8 +61,8 @@ static enum ctl_exit print_nodes(struct ctl *ctl, const json_t *reply)
 	result = json_table_print(&table, ctl->out);
 	for (size_t i = 0; i < json_array_size(nodes); i++) {
 		const json_t *node = json_array_get(nodes, i);
-		const uint64_t former =
-			count_partitions(node) - json_integer_at(node, "file.partitions");
+		const uint64_t former = json_integer_at(node, "file.all_partitions") -
+					json_integer_at(node, "file.partitions");
 
 		if (former > 0)
 			printable_line(ctl->out,

@@ -21,7 +21,7 @@ static void write_names(const json_t *names, const char *separator, FILE *out)
 	}
 }
 
-/* A node of an earlier release, or one beside it, has no table. */
+/* A node has no table until it has joined, or while its cluster starts from snapshots without one. */
 static void print_voters(const json_t *cluster, FILE *out)
 {
 	const char *leader = json_string_value(json_value_at(cluster, "table.leader"));

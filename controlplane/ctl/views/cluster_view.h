@@ -14,9 +14,9 @@ void cluster_view_status(const json_t *cluster, FILE *out);
 uint32_t cluster_view_problems(const json_t *cluster, FILE *out);
 /* What fails no check, in the same form. */
 void cluster_view_advice(const json_t *cluster, FILE *out);
-/* Prints nothing for a node of an earlier release, which does not tell. */
+/* Prints nothing if the reply does not say how many failures the cluster survives. */
 void cluster_view_margin(const json_t *cluster, FILE *out);
-/* Likewise, and for caches. It also takes the reply to a dry run of a rebalance. */
+/* Prints nothing if the reply has no prediction, as for caches. It also takes the reply to a dry run of a rebalance. */
 void cluster_view_room(const json_t *reply, FILE *out);
 
 /* Prints the reply of GET /v1/nodes. 0, or -ENOMEM. */

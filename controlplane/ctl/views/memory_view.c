@@ -42,7 +42,7 @@ static const struct json_column node_columns[] = {
 	{ 0 },
 };
 
-/* This table tells what OTHER is. Nodes of earlier versions do not say. */
+/* This table tells what OTHER is. */
 static const struct json_column other_columns[] = {
 	{ "OTHER-OF", "name", .format = json_cell_text },
 	{ ">READY", "ready_bytes", .format = json_cell_bytes },

@@ -51,18 +51,14 @@ static const char *plural(uint64_t count)
 	return count == 1 ? "" : "s";
 }
 
-/* A node of release 772d6b6 does not count each key once. */
 static void print_sums(const json_t *replies, FILE *out)
 {
 	const json_t *nodes = json_value_at(replies, "overview.nodes");
-	const json_t *census = json_value_at(replies, "overview.cluster");
-	bool has_backups = !census && json_integer_at(replies, "cluster.cluster.copies") > 1;
 	char a[TABLE_NUMBER_SIZE], b[TABLE_NUMBER_SIZE], c[TABLE_NUMBER_SIZE], d[TABLE_NUMBER_SIZE];
 
-	fprintf(out, "%s operations/s, %s items%s, %s of %s used\n",
+	fprintf(out, "%s operations/s, %s items, %s of %s used\n",
 		table_count(a, sum_of(nodes, "operations_per_s")),
-		table_count(b, census ? json_number_at(census, "items") : sum_of(nodes, "items")),
-		has_backups ? " with replicas" : "",
+		table_count(b, json_number_at(replies, "overview.cluster.items")),
 		table_bytes(c, sum_of(nodes, "allocated_bytes")),
 		table_bytes(d, sum_of(nodes, "limit_bytes")));
 }

@@ -277,14 +277,12 @@ static void wide_nodes_have_their_release_and_port(void)
 	static const struct fake_step steps[] = {
 		{ .request = "GET /v1/nodes",
 		  .status = 200,
-		  .reply = "{\"nodes\": [{\"name\": \"new\"}, {\"name\": \"old\"}, {\"name\": "
-			   "\"silent\"}]}" },
+		  .reply = "{\"nodes\": [{\"name\": \"new\"}, {\"name\": \"silent\"}]}" },
 		{ .request = "GET /v1/load", .status = 200, .reply = "{}" },
 		{ .request = "GET /v1/overview",
 		  .status = 200,
 		  .reply = "{\"nodes\": [{\"name\": \"silent\", \"error\": \"no answer\"},"
-			   " {\"name\": \"old\", \"error\": null, \"workers\": []}, {\"name\": "
-			   "\"new\","
+			   " {\"name\": \"new\","
 			   " \"error\": null, \"release\": \"0.7.0\", \"port_kind\": "
 			   "\"af_xdp\"}]}" },
 		{ 0 },
@@ -294,8 +292,7 @@ static void wide_nodes_have_their_release_and_port(void)
 	ctl_run_steps(&run, steps, CTL_WORDS("nodes", "--wide"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "WEIGHT  BUS  RELEASE  PORT\nnew "));
-	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "0.7.0    af_xdp\nold "));
-	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "older    -\nsilent "));
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "0.7.0    af_xdp\nsilent "));
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "-    -        -\n"));
 	ctl_run_fini(&run);
 }
