@@ -72,7 +72,6 @@ GAUGE_VALUE(index_capacity, worker->status.shard.index_capacity)
 GAUGE_VALUE(retired, worker->status.shard.retired_pending)
 GAUGE_VALUE(sessions, worker->status.sessions)
 GAUGE_VALUE(clear_sessions, worker->status.clear_sessions)
-GAUGE_VALUE(busy_turn_share, worker->busy_turn_share)
 GAUGE_VALUE(busy_s, (double)worker->status.busy_us / 1e6)
 GAUGE_VALUE(operations, worker->status.operations)
 GAUGE_VALUE(mean_burst, worker->mean_burst)
@@ -96,8 +95,6 @@ static const struct {
 	{ "godwit_sessions", "gauge", "Client sessions.", sessions },
 	{ "godwit_clear_sessions", "gauge", "Client sessions that are not sealed.",
 	  clear_sessions },
-	{ "godwit_worker_busy_ratio", "gauge", "Share of polls that found a packet.",
-	  busy_turn_share },
 	{ "godwit_worker_busy_seconds_total", "counter", "Time that the worker has worked.",
 	  busy_s },
 	{ "godwit_worker_operations_total", "counter", "Operations that the worker has executed.",

@@ -19,8 +19,8 @@ struct report_worker {
 	double operations_per_s;
 	/* The worker has worked for this share of the last second, from 0 to 1. */
 	double busy_share;
-	/* This share of the last second's turns found packets, and so many on average. */
-	double busy_turn_share, mean_burst;
+	/* The last second's turns with packets found so many on average. */
+	double mean_burst;
 	/* Requests have queued at the worker for most of the last half minute. */
 	bool is_saturated;
 };

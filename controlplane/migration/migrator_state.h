@@ -44,7 +44,6 @@ struct migrator_counters {
 	uint64_t in_started;
 	uint64_t in_done;
 	uint64_t in_failed;
-	uint64_t unused; /* always 0: for counters that stay because scripts read them */
 	struct full_sync_counters syncs;
 	struct manager_counters copies;
 };

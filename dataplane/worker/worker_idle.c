@@ -142,12 +142,6 @@ static uint64_t due_ms_of(struct worker_idle *idle, struct core *core)
 	return due_ms;
 }
 
-static void rest(struct worker_idle *idle, struct core *core, uint32_t ms)
-{
-	__atomic_store_n(&core->rests, core->rests + 1, __ATOMIC_RELAXED);
-	idle->is_woken_by_port = worker_sleep(core, ms * NS_PER_MS, true);
-}
-
 /* Sleeps briefly, and longer the more 'naps' came before. If the port ended the last sleep without
  * a frame, this one ignores the port, which might do so again.
  */
@@ -209,7 +203,8 @@ static bool be_idle(struct worker_idle *idle, struct core *core)
 		let_requests_gather(idle, core);
 	due_ms = may_rest(idle, core) ? RTE_MIN(due_ms, due_ms_of(idle, core)) : core->now_ms;
 	if (due_ms > core->now_ms)
-		rest(idle, core, (uint32_t)(due_ms - core->now_ms));
+		idle->is_woken_by_port =
+			worker_sleep(core, (uint32_t)(due_ms - core->now_ms) * NS_PER_MS, true);
 	else
 		nap(idle, core, idle->turns - turns);
 	return true;

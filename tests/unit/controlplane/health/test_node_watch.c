@@ -243,7 +243,6 @@ static void rates_are_those_of_the_last_interval(void)
 	CU_ASSERT_DOUBLE_EQUAL(f.report.counters[0].per_second, 1000, 0.01);
 	CU_ASSERT_DOUBLE_EQUAL(f.report.operations_per_s, 1200, 0.01);
 	CU_ASSERT_DOUBLE_EQUAL(f.report.workers[0].turns_per_s, 2000, 0.01);
-	CU_ASSERT_DOUBLE_EQUAL(f.report.workers[0].busy_turn_share, 0.25, 0.001);
 	CU_ASSERT_DOUBLE_EQUAL(f.report.workers[0].busy_share, 0.8, 0.001);
 	CU_ASSERT_DOUBLE_EQUAL(f.report.workers[0].mean_burst, 8, 0.001);
 	CU_ASSERT_DOUBLE_EQUAL(f.report.workers[0].operations_per_s, 6000, 0.01);
