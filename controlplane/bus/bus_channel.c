@@ -431,30 +431,19 @@ static void take_answer(struct bus_channel *channel, const uint8_t *bytes, size_
 {
 	struct bus_close close = { .kind = BUS_CLOSE_REFUSED };
 	struct bus_answer answer;
-	struct bus_peer self;
 
 	if (bus_answer_decode(&answer, bytes, size) != 0) {
 		fail(channel, BUS_CLOSE_MALFORMED, 0);
 		return;
 	}
 	channel->peer = answer.peer;
-	/* Releases before 0.3.0 answer OTHER to a name of over 31 characters. */
-	if ((answer.refusal == BUS_ACCEPTED || answer.refusal == BUS_REFUSED_OTHER) &&
-	    node_features_are_too_old(answer.peer.features)) {
+	if (answer.refusal == BUS_ACCEPTED && node_features_are_too_old(answer.peer.features)) {
 		fail(channel, BUS_CLOSE_TOO_OLD, 0);
 		return;
 	}
 	if (answer.refusal != BUS_ACCEPTED) {
 		close.refusal = answer.refusal;
 		strcpy(close.detail, answer.detail);
-		fail_with(channel, &close);
-		return;
-	}
-	/* Releases without IPv6 or slots accept a node that has them. */
-	channel->shared->introduce(channel->shared->context, &self);
-	if (bus_peer_has_other_family(&self, &answer.peer, close.detail) ||
-	    bus_peer_places_otherwise(&answer.peer, &self, close.detail)) {
-		close.refusal = BUS_REFUSED_SERVICE;
 		fail_with(channel, &close);
 		return;
 	}

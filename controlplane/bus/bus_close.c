@@ -37,7 +37,7 @@ const char *bus_close_text(const struct bus_close *close, char text[BUS_CLOSE_TE
 			 "sent an answer that is not valid: does it run another version?");
 		break;
 	case BUS_CLOSE_TOO_OLD:
-		snprintf(text, BUS_CLOSE_TEXT_SIZE, "%s", node_too_old_text(close->peer.features));
+		snprintf(text, BUS_CLOSE_TEXT_SIZE, "%s", NODE_TOO_OLD_TEXT);
 		break;
 	case BUS_CLOSE_NO_MEMORY:
 		snprintf(text, BUS_CLOSE_TEXT_SIZE, "out of memory");

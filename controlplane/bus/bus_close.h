@@ -17,7 +17,7 @@ enum bus_close_kind {
 	BUS_CLOSE_REFUSED,     /* refusal, detail: the other side does not want to */
 	BUS_CLOSE_UNTRUSTED,   /* result: the other side's message is not authentic */
 	BUS_CLOSE_MALFORMED,   /* authentic, but no answer */
-	BUS_CLOSE_TOO_OLD,     /* the other side runs a release before 0.6.0 */
+	BUS_CLOSE_TOO_OLD,     /* the other side runs a release before 0.7.0 */
 	/* The handshake has passed, but the longer messages after it have not. */
 	BUS_CLOSE_STALLED,
 	BUS_CLOSE_NO_MEMORY,

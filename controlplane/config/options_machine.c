@@ -243,7 +243,7 @@ static bool find_ipv6_source(const struct machine *machine, const char *interfac
 
 /* Completes 'wanted' as find_address() does. IPv6 lists an interface's newest address first, which may be a floating or temporary one.
  * So the kernel's choice counts: that for the default route if it is on this interface, and else that for the interface.
- * An interface that the operator has named keeps its first address if that one lasts, as in earlier releases.
+ * An interface that the operator has named keeps its first address if that one lasts.
  */
 static bool find_ipv6_address(const struct machine *machine, struct option_address *wanted,
 			      bool is_named)
@@ -306,7 +306,7 @@ static bool choose_interface(struct options *options, const struct machine *mach
 	return found.count == 1;
 }
 
-/* An af_xdp port without data.address keeps the choice of release 0.2.0, in find_shared_interface(). */
+/* An af_xdp port without data.address gets its address from find_shared_interface(). */
 static uint32_t resolve_address(struct options *options, const struct machine *machine,
 				FILE *errors)
 {

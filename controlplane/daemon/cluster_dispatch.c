@@ -270,8 +270,7 @@ void cluster_exchanged(struct cluster *cluster, const struct node_address *to,
 {
 	if (close && close->kind == BUS_CLOSE_TOO_OLD && gossip_is_joined(cluster_gossip(cluster)))
 		old_release_meet(cluster, close->peer.name,
-				 (struct node_instance){ close->peer.id, close->peer.generation },
-				 close->peer.features);
+				 (struct node_instance){ close->peer.id, close->peer.generation });
 	if (!close && purpose->kind == CLUSTER_EXCHANGE_FIRST_TABLE)
 		first_table_note_answer(cluster, purpose->round);
 	cluster_note_seed_call(cluster, to, close);

@@ -85,7 +85,7 @@ static enum exit_code check_config(const char *path, const struct options *optio
 
 	if (mistakes + service_check(path, options, stderr, &has_doubts) != 0)
 		return EXIT_CANNOT_START;
-	puts("the configuration is good"); /* scripts match this */
+	puts("the configuration is good");
 	fflush(stdout);
 	if (has_doubts)
 		fputs("the node may not start: the options are correct, but see whether the lines "

@@ -369,8 +369,7 @@ static void check_strangers(struct findings *f)
 				    "a member has a different number of partitions: set "
 				    "storage.partitions to the same value on every node");
 	if (old && !cluster_awaits_first_table(f->cluster))
-		cluster_check_found(f, "member_too_old", "%s %s", old->node.name,
-				    node_too_old_text(old->node.features));
+		cluster_check_found(f, "member_too_old", "%s %s", old->node.name, NODE_TOO_OLD_TEXT);
 	if (refused)
 		cluster_check_found(f, "join_refused", "%s cannot join this cluster: %s",
 				    refused->name, refused->detail);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Decides whether a node may leave, and when a leaving or stopping node ends. migration/ moves its
- * partitions meanwhile. Both announce LEAVING, because older releases would ignore a new state.
+ * partitions meanwhile. Both announce LEAVING.
  */
 #include "controlplane/join/leaving.h"
 

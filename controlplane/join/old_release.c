@@ -36,17 +36,16 @@ static bool may_know_more(const struct cluster *cluster, const struct node_insta
  * says good-bye. But after a good-bye they go on without its snapshot. So it says none to members
  * that have started from files themselves, and may need the owners in that snapshot.
  */
-void old_release_meet(struct cluster *cluster, const char *name, struct node_instance instance,
-		      uint32_t features)
+void old_release_meet(struct cluster *cluster, const char *name, struct node_instance instance)
 {
 	struct node self = *cluster_self(cluster);
 
 	if (cluster_has_had_lease(cluster)) {
 		log_error(cluster_log(cluster), "cluster", "refused a member:", "%s %s", name,
-			  node_too_old_text(features));
+			  NODE_TOO_OLD_TEXT);
 	} else if (!cluster_is_ending(cluster)) {
 		log_error(cluster_log(cluster), "cluster", "cannot join the cluster:", "%s %s",
-			  name, node_too_old_text(features));
+			  name, NODE_TOO_OLD_TEXT);
 		cluster_change_intent(cluster)->is_excluded = may_know_more(cluster, &instance);
 		self.is_returning = join_of(cluster)->remembered != 0;
 		cluster_step(cluster,

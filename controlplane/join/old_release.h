@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Ends a node that was upgraded too early, because a member still runs a release before 0.6.0.
+/* Ends a node that was upgraded too early, because a member still runs a release before 0.7.0.
  *
- * Such a node can get in without meeting that member: a member of 0.6.0 admits both, and a node
+ * Such a node can get in without meeting that member: a member of 0.7.0 admits both, and a node
  * with a snapshot continues its cluster by itself. The member's record alone proves nothing,
  * because it may come from the snapshots of a cluster that was stopped for its upgrade. So the node
  * calls the member, and asks for no lease until the member has a newer record or counts as dead.
@@ -20,7 +20,6 @@ void old_release_tick(struct cluster *cluster);
 /* A process of a release that is too old has answered a call. This node exits if it has never had
  * a lease. Otherwise it may have the only copy of some items, so it only logs the refusal.
  */
-void old_release_meet(struct cluster *cluster, const char *name, struct node_instance instance,
-		      uint32_t features);
+void old_release_meet(struct cluster *cluster, const char *name, struct node_instance instance);
 
 #endif

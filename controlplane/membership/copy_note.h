@@ -34,12 +34,12 @@ enum copy_note_kind {
 	COPY_NOTE_UNREACHED = 15,
 	COPY_NOTE_ABSTAINED = 16, /* reaches neither it nor the asker on the data network */
 	/* owner, in answer to WANT: obstacle. While the move waits behind other copies, 'bytes' counts
-	 * all that the owner has sent. Release 0.6.0 leaves it 0.
+	 * all that the owner has sent.
 	 */
 	COPY_NOTE_STATUS = 17,
 	/* owner, to the target of a move: ask for the next epoch. A backup also gets the entry's epoch
 	 * and change, in 'items' the milliseconds until the owner's next save, and in 'version' the
-	 * result of recovery_newest_save(), which release 0.6.0 leaves 0.
+	 * result of recovery_newest_save().
 	 */
 	COPY_NOTE_BID = 18,
 	COPY_NOTE_PROMISED = 19, /* migration target: a majority has promised it */
@@ -48,7 +48,7 @@ enum copy_note_kind {
 	COPY_NOTE_KIND_COUNT,
 };
 
-/* On the wire, too. Release 0.1.0 used the number 0. */
+/* The numbers are on the wire. */
 enum copy_kind {
 	COPY_BACKUP = 1, /* a backup whose items come by a full sync */
 	COPY_MOVE_TARGET =
@@ -62,7 +62,7 @@ enum copy_link {
 	COPY_LINK_DEAD = 2,    /* The bus is silent, too. */
 };
 
-/* Why an owner has let go. The numbers are on the wire. Release 0.6.0 takes each for a hand-over. */
+/* Why an owner has let go. The numbers are on the wire. */
 enum copy_release {
 	COPY_RELEASE_HAND_OVER = 0,
 	COPY_RELEASE_SICK = 1, /* The former owner asks to be left out, as in a failover. */

@@ -95,7 +95,7 @@ static ssize_t write_socket(void *context, const uint8_t *bytes, size_t size)
 	return judge_transfer(socket, LINK_OUT, send(socket->task.fd, bytes, size, MSG_NOSIGNAL));
 }
 
-/* Limits the window that TCP offers to the source, which therefore may be of any release. The limit
+/* Limits the window that TCP offers to the source. The limit
  * is set again and again, because the kernel replaces it whenever it enlarges the socket's buffer.
  * SO_RCVBUF would end that tuning, but net.core.rmem_max often keeps it too small for a long path.
  *

@@ -3,7 +3,7 @@
  * move.
  *
  * The prediction makes a plan with the room that each member has announced. Members that evict, and
- * those of a release that announces no room, count as having room for everything.
+ * those whose record tells no room, count as having room for everything.
  */
 #ifndef CONTROLPLANE_PLACEMENT_CAPACITY_H
 #define CONTROLPLANE_PLACEMENT_CAPACITY_H

@@ -75,7 +75,7 @@ struct table_plan {
 	bool is_by_load;
 	bool is_shifted; /* plans by load have moved partitions since the last shares by count */
 	/* Only plans by count have chosen owners since the last shares, so the leader may correct
-	 * uneven ones at any time. The previous release drops this field, which is harmless.
+	 * uneven ones at any time.
 	 */
 	bool keeps_even;
 	uint16_t before_percent; /* by load: of its share that the busiest worker has */

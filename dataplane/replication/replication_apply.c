@@ -548,7 +548,7 @@ void replication_apply_answer(struct replication_apply *apply, struct copy_sourc
 	copied->number = source->number;
 	copied->stream = source->stream;
 	copied->flags = (source->has_gap ? WIRE_COPIED_GAP : 0) |
-			(source->has_double ? WIRE_COPIED_DOUBLE : 0) | WIRE_COPIED_JOINS;
+			(source->has_double ? WIRE_COPIED_DOUBLE : 0);
 	if (shard_evicts(apply->shard))
 		copied->flags |= WIRE_COPIED_EVICTS;
 	source->has_double = false;

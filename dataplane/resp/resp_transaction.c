@@ -221,7 +221,7 @@ bool resp_transaction_check_last(struct resp_session *session)
 	if (error.kind == RESP_NOTHING)
 		return true;
 	resp_transaction_decline(session, resp_rule_of_verb(RESP_EXEC), error);
-	/* EXEC repeats the error, because programs for release 0.3.0 expect CROSSSLOT from EXEC.
+	/* EXEC repeats the error, so that a client which reads only that reply learns the cause.
 	 * The error's text is a constant.
 	 */
 	assert(!error.is_owned);

@@ -68,9 +68,7 @@ enum wire_copy_kind {
 	 * told.
 	 */
 	WIRE_COPY_USE = 10,
-	/* This is a PUT whose value is followed by extended metadata. It needs a kind of its own,
-	 * because an older release would ignore a flag and store the metadata as value.
-	 */
+	/* This is a PUT whose value is followed by extended metadata. */
 	WIRE_COPY_PUT_XMETA = 11,
 	/* The record stores a value, and also says that the client's write got OK. A u64 that
 	 * identifies the write follows the value.
@@ -132,8 +130,7 @@ enum wire_copied_flag {
 	WIRE_COPIED_DOUBLE = 0x10,
 	/* The replica would evict as an owner, so it asks to be told which items are used. */
 	WIRE_COPIED_EVICTS = 0x20,
-	/* Every replica sets this. Release 0.6.0 sends WIRE_COPY_PUT_ANSWERED only if it is set. */
-	WIRE_COPIED_JOINS = 0x40,
+	/* The bit 0x40 is reserved, because replicas of 0.7.0 always set it. */
 	/* Only the index of a full replica lacks room, so writes to existing keys may go on. */
 	WIRE_COPIED_NO_NEW_KEYS = 0x80,
 };

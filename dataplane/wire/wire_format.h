@@ -102,8 +102,8 @@ enum wire_request_flag {
 #define WIRE_REQUEST_FLAGS_BASE 0x03u  /* of every release */
 #define WIRE_REQUEST_FLAGS_KNOWN 0x1fu /* with those that are the bit of their feature */
 
-/* What not every release understands. Every member of a cluster has all of these, but clients also meet nodes of release 0.1.0, so
- * HELLO_REPLY tells them. A feature that is a request flag has the flag's bit.
+/* What a node understands. HELLO_REPLY tells clients some of these, and a member's record has all. A feature that is a request
+ * flag has the flag's bit.
  */
 enum wire_feature {
 	WIRE_FEATURE_CLIENT_FLAGS = WIRE_CLIENT_FLAGS,
@@ -115,38 +115,18 @@ enum wire_feature {
 	WIRE_FEATURE_COPIES =
 		0x100, /* COPY, COPIED and RECALL. Clients are told only by nodes that keep copies */
 	WIRE_FEATURE_META = 0x200, /* META and BY_CAS: items may have extended metadata */
-	/* Copies get their items over the bus, and a vote ends each move. Clients are not told. */
-	WIRE_FEATURE_FULL_SYNC = 0x400,
 	WIRE_FEATURE_TABLE =
 		0x800, /* The node can use the cluster's table. Clients are not told. */
 	/* KEYS, and KEEP_TTL beyond a plain CAS. Only requests of nodes have it; it is never announced. */
 	WIRE_FEATURE_OF_NODES = 0x1000,
 	/* The node seals its datagrams to each other node that has this feature: see wire_seal.h. Clients are not told. */
 	WIRE_FEATURE_SEALS = 0x2000,
-	/* The node serves nothing without the table. Clients are not told. */
-	WIRE_FEATURE_ONLY_TABLE = 0x4000,
-	/* The node knows TABLE_SET_ORDER, and a number of copies that follows the members' options. Clients are not told. */
-	WIRE_FEATURE_ORDERS = 0x8000,
-	/* The node takes segments from members: see wire_segment.h. Clients are not told. */
-	WIRE_FEATURE_SEGMENTS = 0x10000,
-	/* The node honours the options of other nodes' requests: see wire_options.h. Clients are not told. */
-	WIRE_FEATURE_OPTIONS = 0x40000,
-	/* The node takes dates from other nodes: see wire_date.h. Clients are not told. */
-	WIRE_FEATURE_DATES = 0x2000000,
-	/* The node knows WIRE_COPY_DATABASE_FLUSH. Clients are not told. */
-	WIRE_FEATURE_DATABASES = 0x100000,
-	/* The node tells hashes from strings: see wire_hash.h. Clients are not told. */
-	WIRE_FEATURE_HASHES = 0x4000000,
-	/* The node knows the table's bundles, and a member's fields from 'failover_ms' on. Clients are not told. */
-	WIRE_FEATURE_BUNDLES = 0x200000,
 	/* The cluster places keys by wire_slot.h. All its members have this feature, or none. */
 	WIRE_FEATURE_SLOTS = 0x10000000,
-	/* The node answers the long PINGs of core_peer_path.h, and has pipes. Clients are not told. */
-	WIRE_FEATURE_TRIALS = 0x800000,
-	/* The node commits a hand-over before it parks requests. Clients are not told. */
-	WIRE_FEATURE_SWAPS = 0x20000000,
-	/* The node tells the table when an operator has chosen an owner. Clients are not told. */
+	/* The node tells the table when an operator has chosen an owner. A member without this is too old. Clients are not told. */
 	WIRE_FEATURE_EVEN_SHARES = 0x40000000,
+	/* Every member announces these bits, because a member of 0.7.0 refuses a node without them. Do not give them a new meaning. */
+	WIRE_FEATURES_TAKEN = 0x26b5c400,
 };
 
 /* Reply operation:
@@ -264,8 +244,8 @@ enum wire_status {
 	WIRE_UNAVAILABLE = 11, /* no owner may answer now */
 	WIRE_NEED_HELLO = 12,  /* never on the wire as a status: a REPLY with op_count 0 */
 	WIRE_NO_UPLOAD = 13,   /* UPLOAD: unknown, or parts are missing; see wire_part.h */
-	/* A write whose partition has fewer copies in step than cluster.copies_min. Earlier clients drop a reply with an unknown status, so
-	 * on the wire this one is UNAVAILABLE with a flag: wire_codec.h converts.
+	/* A write whose partition has fewer copies in step than cluster.copies_min. On the wire,
+	 * this status is UNAVAILABLE with a flag: wire_codec.h converts.
 	 */
 	WIRE_TOO_FEW_COPIES = 14,
 	WIRE_DENIED = 15, /* in a sealed session: its user lacks the right or the key */

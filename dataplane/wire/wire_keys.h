@@ -14,8 +14,8 @@
 #define WIRE_KEYS_HEAD_SIZE 12u
 /* The keys of a page take at most this many bytes, including their size bytes. */
 #define WIRE_KEYS_PAGE_SIZE_MAX 8192u
-/* A request for at most so many keys gets a short page. Nodes of earlier releases ask for no more
- * keys, and refuse a longer page.
+/* A request for at most so many keys gets a short page. The asking node has reserved room for
+ * no more than that.
  */
 #define WIRE_KEYS_SHORT_COUNT_MAX 64u
 #define WIRE_KEYS_SHORT_SIZE_MAX 2048u

@@ -24,13 +24,11 @@
  * key wait.
  *
  * A PUT_PART is alone in its request, so the first form has no effect on it. The holder's parts use
- * that form to name the holder and the level, so that the owner admits their upload. An earlier
- * release ignores them.
+ * that form to name the holder and the level, so that the owner admits their upload.
  *
  * The level 7 makes a reservation tentative, and otherwise means level 0. The owner then answers
  * the holder's reads at once, even if its replicas lack the value. The holder must tell nobody
- * what it has read until its own conditional write has succeeded. An earlier release takes 7 for
- * its highest level and waits for the replicas, which is safe.
+ * what it has read until its own conditional write has succeeded.
  */
 #define WIRE_OPTIONS_OPERATIONS_MAX 32u
 #define WIRE_OPTIONS_RESERVATION 1u

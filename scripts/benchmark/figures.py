@@ -11,7 +11,7 @@ from benchmark.machine import is_steady
 AIMS = {"get1_ops": (0.70, 0.80), "get16_ops": (1.8, 2.2), "set1_ops": (0.52, 0.65), "set16_ops": (1.0, 1.4), "get1_8m_ops": (0.65, 0.75),
         "get16_8m_ops": (1.5, 1.9)}
 # The rows under "efficiency": what each reaches at least, and what is aimed at. Unless the aim is the larger number, less is better.
-# The ratios to the last release are those to 0.6.0, and none of their goals allows a build to be slower than that. After a release,
+# The ratios to the last release are those to 0.7.0, and none of their goals allows a build to be slower than that. After a release,
 # each of these goals is divided by the ratio that was measured for it, if there is one. Otherwise it asks for no loss.
 EFFICIENCY = {"get1_cycles_ratio": (1.0, 0.88), "get16_cycles_ratio": (1.0, 0.86), "set1_cycles_ratio": (1.0, 0.8),
               "set16_cycles_ratio": (1.0, 0.85), "engine_to_rte_hash": (0.9, 0.7), "bytes_per_item": (44, 33),

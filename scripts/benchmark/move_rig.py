@@ -89,12 +89,6 @@ class Rig:
         disks = [{"storage.snapshot": folder / name / "snapshot"} if self.has_disks else {} for name in NAMES]
         return pair(self.node_build, folder, [{**disk, **own} for disk, own in zip(disks, options)], inside, partitions)
 
-    def idle_mode(self, is_shared: bool) -> str:
-        """Nodes of older releases cannot yield."""
-        if not is_shared:
-            return "spin"
-        return "yield" if "or yield" in output_of([str(self.node_build / "godwitd"), "--help-config"]) else "adaptive"
-
     @contextlib.contextmanager
     def rounds(self, nodes: Pair, folder: pathlib.Path, data: Data, cpus: Sequence[int], *options: object) -> Iterator[GodwitRounds]:
         generator = [*on_cpus(cpus), self.build / "godwit-bench", "--steps", "--quiet", "--verify", "--load", data.keys, "--value-size",
@@ -130,7 +124,7 @@ class Rig:
         layout = self.layout if len(self.layout.workers) == len(names) else choose_layout(self.layout.cpus, len(names))
         with scratch() as folder, on_cpu(layout.script), self.bus(folder, len(names), round_trip_us) as buses:
             options = [{"data.port.kind": "memif", "data.port.device": folder / f"{name}.sock", "data.address": f"10.77.0.{11 + number}/24",
-                        "data.idle": self.idle_mode(layout.is_shared(cpu)), "data.cores": cpu, "storage.memory": MEMORY,
+                        "data.idle": "yield" if layout.is_shared(cpu) else "spin", "data.cores": cpu, "storage.memory": MEMORY,
                         "storage.partitions": partitions, **buses[number], **self.node_options}
                        for number, (name, cpu) in enumerate(zip(names, layout.workers))]
             inside = [on_cpus([worker, *control]) for worker, control in zip(layout.workers, layout.controls)]

@@ -25,7 +25,7 @@ enum room_limit {
 /* 'spare_bytes' of a node without node.memory_max. */
 #define ROOM_ANY UINT64_MAX
 
-/* All zero: nothing is known, as of a member of an older release. Everything fits then. */
+/* All zero: nothing is known, as of a member whose record has no health. Everything fits then. */
 struct room {
 	uint64_t used_bytes;  /* by items, with headers and rounding */
 	uint64_t free_bytes;  /* for further items */

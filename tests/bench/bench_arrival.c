@@ -105,8 +105,7 @@ static void run_turn(struct queue *queue, struct rte_mbuf **mbufs)
 	start = rte_rdtsc();
 	if (queue->calls->turn_beside_move(&queue->node, mbufs, count, start) != count)
 		bench_fail("an operation was not answered OK");
-	queue->node.left_tsc = rte_rdtsc();
-	took = (double)(queue->node.left_tsc - start) * 1e6 / (double)rte_get_tsc_hz();
+	took = (double)(rte_rdtsc() - start) * 1e6 / (double)rte_get_tsc_hz();
 	if (took < TURN_US_USUAL || !has_lost_cpu(queue, took))
 		queue->last_turn = took;
 	queue->now += queue->last_turn;

@@ -4,7 +4,7 @@
 # with a time to live. As root, after `make`. The file goes to $TMPDIR.
 #
 #	ITEMS    numbers of items, one run for each (1000000)
-#	OLD      the build folder of another release, such as 772d6b6, which is measured with the first number
+#	OLD      the build folder of another release, which is measured with the first number
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/../integration/lib.sh"
 

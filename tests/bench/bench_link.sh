@@ -49,8 +49,6 @@ join_once() {
 test_joins() {
 	local round
 	form_filled "$MEGABYTES" "$VALUE_SIZE"
-	# An older release does not know this option, and a node that joins does not need it.
-	sed -i /partitions_min/d "$WORK/d/godwitd.yaml"
 	for ((round = 0; round < ROUNDS; round++)); do
 		[ -z "${OLD:-}" ] || join_once old "$OLD"
 		join_once new "$BUILD"

@@ -34,7 +34,6 @@ struct bench_node {
 	uint32_t sequence;
 	uint64_t random;
 	struct partition_command *arrival;
-	uint64_t left_tsc; /* the caller sets it after each turn_beside_move() */
 };
 
 /* The only symbol that is left of the release's copy of this module and of all that it calls. */

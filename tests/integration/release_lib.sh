@@ -40,7 +40,7 @@ stop_at_once() {
 # ---- releases before the last one ----
 
 # shellcheck disable=SC2034 # for the tests
-THIRD_ADVICE='runs release 0.3.0, .* upgrade every node to 0.4.0'
+TOO_OLD='runs a release before 0.7.0: upgrade every node to 0.7.0 first'
 
 # exits_with_advice NODE REGEX
 exits_with_advice() {

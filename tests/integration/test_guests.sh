@@ -136,7 +136,6 @@ test_trust_needs_no_comment_and_still_refuses_users_outside() {
 	expect_match "its advice" "$(cat "$WORK/output")" 'data.allow'
 }
 
-# Scripts for release 0.6.0 switch the guests of --trust off, and those of other files on.
 test_users_guests_still_decides_in_the_files_of_init() {
 	PRODUCTION_TRUST=10.77.0.9 prepare_the_machines ''
 	sed -i 's/guests: on/guests: off/' "$WORK"/{a,b,c}/godwitd.yaml

@@ -69,7 +69,7 @@ test_a_refused_member_is_still_awaited() {
 	save_and_kill_all
 	GODWITD=$OLD_GODWITD cluster_start a "${COPIES[@]}" --set cluster.join=none
 	launch_all b
-	exits_with_advice b "$THIRD_ADVICE"
+	exits_with_advice b "$TOO_OLD"
 	wait_until 60 sees_dead a b
 	node_stop a
 	launch_all a b c
@@ -84,7 +84,7 @@ test_a_refusal_after_a_clean_stop_loses_nothing() {
 	stop_at_once
 	GODWITD=$OLD_GODWITD cluster_start a "${COPIES[@]}" --set cluster.join=none
 	launch_all b
-	exits_with_advice b "$THIRD_ADVICE"
+	exits_with_advice b "$TOO_OLD"
 	wait_until 60 eval '[[ $(states_at a) =~ b=(dead|left) ]]'
 	node_stop a
 	launch_all a b c

@@ -126,7 +126,7 @@ test_the_file_of_a_single_node_does_not_lower_the_choice_for_much_memory() {
 	expect_equal "the item" "$(ctl a --server 127.0.0.1 get greeting)" hello
 }
 
-# Release 0.4.0 would have chosen 128, so the second node's option has matched.
+# The second node has set fewer partitions than the founder has chosen, and yields.
 test_a_node_with_an_earlier_choice_set_follows_a_founder_with_much_memory() {
 	pretend_much_memory
 	GODWITD=$WORK/large found 256 --set data.workers=3 --set storage.memory=32G

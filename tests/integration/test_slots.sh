@@ -5,8 +5,6 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/resp_lib.sh
 . "$(dirname "$0")/resp_lib.sh"
-# shellcheck source=tests/integration/release_lib.sh
-. "$(dirname "$0")/release_lib.sh"
 
 declare -A OTHER=([slots]=plain [plain]=slots)
 declare -A ADVICE=([slots]='with slots: set resp.cluster_listen' [plain]='without slots: .* godwitctl backup, and restore into a new cluster that has them')
@@ -108,19 +106,19 @@ test_a_single_node_changes_its_kind_with_its_snapshot_or_a_backup() {
 	done
 }
 
-# keeps_its_kind KIND [PROGRAM]: first one member, and then all, are restarted as the other kind, which PROGRAM runs.
+# keeps_its_kind KIND: first one member, and then all, are restarted as the other kind.
 keeps_its_kind() {
-	local n other=${OTHER[$1]} program=${2:-$GODWITD} HAS_DISKS=1
+	local n other=${OTHER[$1]} HAS_DISKS=1
 	form "$1"
 	client store 127.0.0.1
 	node_stop a/3
-	HAS_DISKS='' GODWITD=$program is_refused "${JOIN_ADVICE:-${ADVICE[$1]}}" 3 "$other"
-	GODWITD=$program is_refused "${FILE_ADVICE:-${ADVICE[$1]}}" 3 "$other"
+	HAS_DISKS='' is_refused "${ADVICE[$1]}" 3 "$other"
+	is_refused "${ADVICE[$1]}" 3 "$other"
 	start 3 "$1"
 	wait_until 30 is_settled
 	stop_all
 	for n in 1 2 3; do
-		GODWITD=$program is_refused "${FILE_ADVICE:-${ADVICE[$1]}}" $n "$other"
+		is_refused "${ADVICE[$1]}" $n "$other"
 	done
 	start_all "$1"
 	client check 127.0.0.3
@@ -132,17 +130,6 @@ test_a_cluster_keeps_its_slots() {
 
 test_a_cluster_gets_no_slots_later() {
 	keeps_its_kind plain
-}
-
-test_members_of_0_4_0_get_no_member_with_slots() {
-	local new=$GODWITD
-	use_release 73f9f0b0
-	JOIN_ADVICE='runs release 0.4.0' GODWITD=$OLD_GODWITD keeps_its_kind plain "$new"
-}
-
-test_members_with_slots_get_no_member_of_0_4_0() {
-	use_release 73f9f0b0
-	JOIN_ADVICE='runs release 0.5.0 or older' FILE_ADVICE='it is of a newer release' keeps_its_kind slots "$OLD_GODWITD"
 }
 
 # The operator follows the advice on the same machines. The files of the old cluster's votes stay there.
@@ -161,20 +148,18 @@ test_a_backup_carries_a_cluster_to_the_other_kind() {
 	done
 }
 
-test_a_client_of_0_4_0_is_refused() {
-	local old=$BUILD/releases/73f9f0b0/godwitctl command
-	use_release 73f9f0b0
-	build_target "${old#"$TOP"/}"
+test_a_client_that_knows_no_slots_is_refused() {
 	net_create a
 	start 4 slots
-	at 4 set k v >/dev/null
-	for command in "set k other" flush; do
-		# shellcheck disable=SC2086 # it has several words
-		[ "$(GODWITCTL=$old code_of at 4 $command)" != 0 ] || fail "$command has succeeded"
-		expect_match "error of $command" "$(cat "$WORK/output")" 'speaks another protocol version'
-	done
+	in_net a env PYTHONPATH="$TOP/tests/integration" python3 -B - <<-END || fail "the node has not refused the HELLO"
+		import wire
+		client = wire.Client("127.0.0.4")
+		challenge = client.greet(7, 0, 1)[1][1]
+		head = wire.HEADER.unpack_from(client.ask(wire.hello(7, challenge, knows_slots=False)))
+		assert (head[1], head[4]) == (2, 0), f"expected the version 2 and no session: {head}"
+		assert client.open().session != 0
+	END
 	wait_until 10 logged a/4 'cannot place keys by slots: give them a libgodwit'
-	expect_equal "value" "$(at 4 get k)" v
 }
 
 # ---- everything else works ----

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Nodes of the last release, built from git, form a cluster with nodes of this one.
-# Cases in which the two do not meet also run with 0.5.0, whose files, limits and clients have to work.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
@@ -16,7 +15,6 @@
 . "$(dirname "$0")/production_lib.sh"
 
 PRODUCTION_SUBJECT=
-FIFTH_RELEASE=75986da8
 
 test_redis_clients_reach_an_owner_of_the_last_release() {
 	use_release "$LAST_RELEASE"
@@ -178,11 +176,16 @@ init_again() {
 	"$GODWITCTL" secure init "$WORK/secrets" 10.77.0.{1,2,3} 127.0.0.1 >"$WORK/output"
 }
 
-# Such a cache has no file that tells the number.
+# The files of `godwitctl init` had no storage.partitions_min before 0.7.0, so many clusters have 64 partitions.
+old_small_cluster() {
+	PRODUCTION_CHANGES="$PRODUCTION_CHANGES; /partitions_min/d" old_cluster
+	sed -i /partitions_min/d "$WORK/secrets/godwitd.yaml"
+}
+
 test_an_old_cache_keeps_its_partitions_with_its_files_and_an_added_host() {
 	local node
 	PRODUCTION_HOSTS+=(d)
-	PRODUCTION_MODE=cache old_cluster
+	PRODUCTION_MODE=cache old_small_cluster
 	"$GODWITCTL" host add "$WORK/secrets" 10.77.0.4 >"$WORK/output"
 	install_config d
 	production_start d
@@ -195,7 +198,7 @@ test_an_old_cache_keeps_its_partitions_with_its_files_and_an_added_host() {
 # Pods with a new minimum are in the same situation. First c joins old members with an empty disk. Then all nodes start together, and c has an empty disk again.
 test_an_old_store_keeps_its_partitions_with_the_files_of_a_new_init() {
 	local node
-	old_cluster
+	old_small_cluster
 	init_again
 	node_stop c
 	rm "$WORK"/c/snapshot*
@@ -211,7 +214,7 @@ test_an_old_store_keeps_its_partitions_with_the_files_of_a_new_init() {
 
 test_the_backup_and_snapshots_of_an_old_cluster_fill_one_with_more_partitions() {
 	local node
-	old_cluster
+	old_small_cluster
 	expect_partitions 64 a
 	seq 3000 | sed 's/.*/{"key": "key-&", "value": "value-&"}/' | item a import >"$WORK/output" 2>&1
 	all_items >"$WORK/before"
@@ -241,7 +244,6 @@ test_a_cluster_of_init_downgrades_under_load() {
 	PRODUCTION_TRUST=10.77.0.0/24 PRODUCTION_DELAY_US=500 production_form
 	store_sizes a
 	use_release "$LAST_RELEASE"
-	sed -i '/partitions_min/d; /guests_comment/d' "$WORK"/{secrets,a,b,c}/godwitd.yaml
 	checked_load_start 3000
 	for node in c b a; do
 		node_stop $node
@@ -255,18 +257,14 @@ test_a_cluster_of_init_downgrades_under_load() {
 	GODWITD=$OLD_GODWITD expect_switched_without_loss
 }
 
-# A cache takes the further steps of that page, because the last release does not know its option for the file of votes.
 test_a_cache_of_init_downgrades_under_load() {
 	local node
 	PRODUCTION_MODE=cache production_form
 	store_sizes a
 	use_release "$LAST_RELEASE"
-	sed -i '/votes_file/d; /partitions_min/d' "$WORK/secrets/godwitd.yaml"
 	checked_load_start 3000
 	for node in c b a; do
 		node_stop $node
-		sed -i '/votes_file/d; /partitions_min/d' "$WORK/$node/godwitd.yaml"
-		rm "$WORK/$node"/votes-*
 		GODWITD=$OLD_GODWITD production_start $node
 		wait_until 40 has_share $node
 		wait_until 40 are_well a b c
@@ -274,18 +272,6 @@ test_a_cache_of_init_downgrades_under_load() {
 	checked_load_end
 	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
 	GODWITD=$OLD_GODWITD expect_switched_without_loss
-}
-
-test_unusual_http_requests_are_answered_as_by_the_last_release() {
-	local before
-	use_release "$LAST_RELEASE"
-	net_create a
-	GODWITD=$OLD_GODWITD node_start a --set data.port.kind=socket
-	before=$(in_net a python3 "$TOP/tests/integration/http_forms.py")
-	expect_match "answers of the last release" "$before" '^plain: 200 new'
-	node_stop a
-	node_start a --set data.port.kind=socket
-	expect_equal "answers" "$(in_net a python3 "$TOP/tests/integration/http_forms.py")" "$before"
 }
 
 test_the_snapshot_of_a_single_node_of_the_last_release_opens_whole() {
@@ -321,37 +307,6 @@ test_the_least_memory_limit_of_the_last_release_suffices() {
 		least=$(in_net a "$OLD_GODWITD" "${options[@]}" --set node.memory_max=20M 2>&1 | grep -oP 'at least \K[0-9]+M' || true)
 		in_net a "$GODWITD" "${options[@]}" --set node.memory_max="$least" >"$WORK/output" 2>&1 || fail "$least is refused with $port"
 	done
-}
-
-# ---- release 0.5.0 ----
-
-test_a_cluster_of_the_fifth_release_upgrades_after_a_stop_in_turn() {
-	LAST_RELEASE=$FIFTH_RELEASE stopped_upgrade stop_in_turn
-}
-
-test_a_cluster_of_the_fifth_release_upgrades_after_a_stop_at_once() {
-	LAST_RELEASE=$FIFTH_RELEASE stopped_upgrade stop_at_once
-}
-
-test_unusual_http_requests_are_answered_as_by_the_fifth_release() {
-	LAST_RELEASE=$FIFTH_RELEASE test_unusual_http_requests_are_answered_as_by_the_last_release
-}
-
-test_the_snapshot_of_a_single_node_of_the_fifth_release_opens_whole() {
-	LAST_RELEASE=$FIFTH_RELEASE test_the_snapshot_of_a_single_node_of_the_last_release_opens_whole
-}
-
-test_the_least_memory_limit_of_the_fifth_release_suffices() {
-	LAST_RELEASE=$FIFTH_RELEASE test_the_least_memory_limit_of_the_last_release_suffices
-}
-
-test_a_cluster_of_the_fifth_release_is_backed_up_and_restored() {
-	LAST_RELEASE=$FIFTH_RELEASE old_cluster
-	item a backup "$WORK/backup" >"$WORK/output" 2>&1
-	item a flush >"$WORK/output" 2>&1
-	expect_equal "items after the flush" "$(all_items)" ""
-	item a restore "$WORK/backup" >"$WORK/output" 2>&1
-	check_sizes b
 }
 
 run_tests

@@ -22,8 +22,8 @@ def header(kind, op_count=0, session=0, token=0, sequence=0, map_version=0, magi
     return HEADER.pack(magic, version, kind, op_count, session, token, sequence, map_version)
 
 
-def hello(nonce, challenge=0):
-    return header(HELLO) + struct.pack(">QQ5xB42x", nonce, challenge, 1)  # knows_slots
+def hello(nonce, challenge=0, knows_slots=True):
+    return header(HELLO) + struct.pack(">QQ5xB42x", nonce, challenge, knows_slots)
 
 
 def operation(name, key, value=b"", ttl_ms=None, version=None, flags=None):

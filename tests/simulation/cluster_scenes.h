@@ -24,14 +24,14 @@ static inline struct cluster *cluster_at(const struct sim *sim, uint32_t index)
 	return sim->servers[index].node->cluster;
 }
 
-/* Lets the node announce the previous release's features. No leader then corrects shares. */
-static inline void pose_as_previous_release(struct sim *sim, uint32_t index)
+/* Lets the node's record tell nothing about cluster.auto_rebalance. No leader then corrects shares. */
+static inline void prevent_corrections(struct sim *sim, uint32_t index)
 {
-	struct node old = *cluster_self(cluster_at(sim, index));
+	struct node self = *cluster_self(cluster_at(sim, index));
 
-	old.features &= ~(uint32_t)WIRE_FEATURE_EVEN_SHARES;
+	self.health.settings.rebalancing = NODE_REBALANCING_UNKNOWN;
 	cluster_run(cluster_at(sim, index),
-		    &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &old });
+		    &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }
 
 /* 'node_count': there is none. */

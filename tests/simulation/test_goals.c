@@ -353,11 +353,10 @@ SCENE(a_move_by_hand_stays_until_a_rebalance, FOUR_EACH)
 	CU_ASSERT_EQUAL(owned_by(sim, 1), 4);
 }
 
-/* A member of the previous release does not tell the table of a move by hand. */
-SCENE(shares_are_not_corrected_beside_the_previous_release, FOUR_EACH)
+SCENE(shares_are_corrected_only_if_all_members_want_it, FOUR_EACH)
 {
 	begin(sim);
-	pose_as_previous_release(sim, 1);
+	prevent_corrections(sim, 1);
 	wait_s(sim, 2);
 	sim_node_rebalance(sim->servers[0].node, sim->now_us);
 	wait_s(sim, 2);
@@ -516,7 +515,7 @@ int main(void)
 		UNIT_TEST(moves_that_are_under_way_go_on_when_a_node_joins),
 		UNIT_TEST(uneven_shares_are_corrected_without_a_change_of_members),
 		UNIT_TEST(a_move_by_hand_stays_until_a_rebalance),
-		UNIT_TEST(shares_are_not_corrected_beside_the_previous_release),
+		UNIT_TEST(shares_are_corrected_only_if_all_members_want_it),
 		UNIT_TEST(no_later_plan_undoes_a_cancel),
 		UNIT_TEST(a_plan_whose_leader_dies_between_two_pieces_is_made_again),
 		UNIT_TEST(a_node_that_fills_up_is_relieved_for_good),

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A node starts while node 1 announces the features of release 0.5.0. Node 0 admits it, as a member
- * of 0.6.0 does. test_old_releases.sh tries the real releases.
+/* A node starts while node 1 announces the features of release 0.6.0. Node 0 admits it, as a member
+ * of 0.7.0 does. test_old_releases.sh tries a real old release.
  */
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
@@ -15,7 +15,7 @@ static void start_beside_an_old_member(struct sim *sim)
 	sim_set_pauses(sim, 100 * MS);
 	prepare(sim);
 	old = *cluster_self(cluster_at(sim, 1));
-	old.features &= ~(uint32_t)WIRE_FEATURE_SWAPS;
+	old.features &= ~(uint32_t)WIRE_FEATURE_EVEN_SHARES;
 	cluster_run(cluster_at(sim, 1),
 		    &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &old });
 	sim_prove_death(sim, 2);

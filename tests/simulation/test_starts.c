@@ -529,7 +529,7 @@ QUIET_SCENE(a_node_with_the_table_stays_beside_an_old_release, .node_count = 3)
 {
 	struct node old = *record_at(sim, 2);
 
-	old.features &= ~(uint32_t)WIRE_FEATURE_SWAPS;
+	old.features &= ~(uint32_t)WIRE_FEATURE_EVEN_SHARES;
 	cluster_run(cluster_at(sim, 2),
 		    &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &old });
 	run_ms(sim, 120000);

@@ -113,10 +113,10 @@ SCENE(a_join_goes_on_after_a_take_back, FOUR_NODES, .partition_count = 16, .copi
 	join_with_take_backs(sim);
 }
 
-SCENE(a_join_beside_the_previous_release_goes_on_after_a_take_back, FOUR_NODES,
+SCENE(a_join_without_corrections_goes_on_after_a_take_back, FOUR_NODES,
       .partition_count = 16, .copies = 2, .is_auto = true)
 {
-	pose_as_previous_release(sim, 0);
+	prevent_corrections(sim, 0);
 	join_with_take_backs(sim);
 }
 
@@ -199,7 +199,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_join_goes_on_after_a_take_back),
-		UNIT_TEST(a_join_beside_the_previous_release_goes_on_after_a_take_back),
+		UNIT_TEST(a_join_without_corrections_goes_on_after_a_take_back),
 		UNIT_TEST(a_join_with_three_copies_goes_on_after_a_take_back),
 		UNIT_TEST(a_rebalance_that_was_asked_for_goes_on_after_a_take_back),
 		UNIT_TEST(no_goal_is_entered_for_a_source_that_is_to_stay),

@@ -279,7 +279,7 @@ static const char *make_room_for_head(struct http_request *request)
 
 	if (request->head_size < request->text_capacity)
 		return NULL;
-	/* Release 0.3.0 did not count the two bytes that end each header. */
+	/* The limit does not count the two bytes that end each header. */
 	if (request->head_size >=
 	    HTTP_HEAD_SIZE_MAX + MIN(2 * request->line_count, HTTP_HEAD_SIZE_MAX))
 		return "the path and the headers may have at most 16384 bytes";

@@ -21,7 +21,7 @@ function shortOfCopies() {
 	return grid.partitions.length === 0 ? UNKNOWN : { value: String(short), note: `of ${plural(grid.partitions.length, "partition")}`, tone: short > 0 ? "warn" : null };
 }
 
-/** Sums a counter of the overview. A node is left out if it is silent, or its release lacks the counter. */
+/** Sums a counter of the overview. A node is left out if it is silent. */
 function counted(field, perS) {
 	const missing = freshOverview()?.nodes.filter((one) => one[field] === undefined);
 	const rate = perS > 0 ? `, now ${count(Math.ceil(perS))} a second` : "";

@@ -32,7 +32,7 @@
 /* The index of the smallest items, with a table that is being replaced, takes less than twice the memory of these items. */
 #define INDEX_PER_ITEMS_MAX 2u
 #define SMALL_RING_SIZE MIB
-/* The reserve for a connection is larger by so many bytes than that of release 0.4.0. */
+/* So many bytes of each connection's reserve may come out of the items' least share. */
 #define CONNECTION_GROWTH 48u
 /* A new node gets a partition for so much memory. */
 #define PARTITION_SIZE (128 * MIB)
@@ -171,7 +171,7 @@ static uint64_t buffers_size_min(const struct options *options)
 	return RTE_MAX(memory_plan_reserve(options), full_reserve(&unconnected) / 2);
 }
 
-/* A limit that sufficed for release 0.4.0 still does, because the items yield the difference. */
+/* Returns the least limit with which the node starts. It must not grow, or a node could not start after its upgrade. */
 static uint64_t needed_size(const struct options *options)
 {
 	const uint64_t shared = shared_size_min(options);
@@ -214,8 +214,8 @@ static void refuse(const struct options *options, FILE *errors)
 			is_for_items ? "lower storage.memory, or leave it out" : advice);
 }
 
-/* This counts each job as large as release 0.5.0 did. Otherwise a node could keep more jobs or a
- * larger ring after its upgrade, and then lack the room for its items.
+/* This counts each job as larger than it is. With the exact size, a full store could keep more jobs
+ * or a larger ring after its upgrade, and then lack the room for its items.
  */
 static bool reserves_too_much(const struct options *options)
 {

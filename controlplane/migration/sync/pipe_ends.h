@@ -26,8 +26,7 @@
 
 /* A source has so many frames under way at most. */
 #define PIPE_WINDOW 8u
-/* Release 0.6.0 sends an ACK without its last byte, which says that the target has a total rate. */
-#define PIPE_ACK_SIZE 10u
+#define PIPE_ACK_SIZE 11u
 #define PIPE_COUNT_SIZE 4u
 /* A batch has room for a group of the largest records beyond its size. */
 #define PIPE_BATCH_SIZE_MAX (MIGRATION_BATCH_SIZE + SYNC_SCAN_GROUP * SYNC_RECORD_SIZE_MAX)

@@ -41,7 +41,7 @@ static bool take_ack(struct pipe_source *source, const struct pipe_frame *frame)
 						   : report->frames_sent))
 		return false;
 	report->frames_done = done;
-	report->is_target_limited = frame->size > PIPE_ACK_SIZE && frame->payload[PIPE_ACK_SIZE];
+	report->is_target_limited = frame->payload[PIPE_ACK_SIZE - 1];
 	report->reason = migration_read_reason(wire_get_u16(frame->payload + sizeof(done)));
 	return true;
 }

@@ -132,8 +132,8 @@ static void acknowledge(struct pipe_target *target)
 		return;
 	wire_put_u64(payload, target->frames_done);
 	wire_put_u16(payload + sizeof(uint64_t), (uint16_t)pipe->report.reason);
-	payload[PIPE_ACK_SIZE] = pipe->orders.total_bytes_per_s != 0;
-	send_answer(target, PIPE_ACK, PIPE_ACK_SIZE + 1);
+	payload[PIPE_ACK_SIZE - 1] = pipe->orders.total_bytes_per_s != 0;
+	send_answer(target, PIPE_ACK, PIPE_ACK_SIZE);
 }
 
 /* ---- frames: each function returns false for a malformed one ---- */

@@ -10,8 +10,8 @@
  * thus suffices for partitions that fill over a quarter of the node.
  */
 #define LIMIT_PER_TABLES 64u
-/* Release 0.5.0 set so much aside for each usual job. The tables never raise the reserve above
- * that, so that a limit that sufficed for it still does.
+/* The tables never raise the reserve above so much for each usual job, because a full store has to
+ * fit under its limit after an upgrade.
  */
 #define JOB_SIZE_MAX (UINT64_C(28) << 20)
 

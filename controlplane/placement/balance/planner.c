@@ -312,8 +312,8 @@ static void enter(const struct planner *planner, const struct table_plan *head,
 			 plan->owners.move_count, plan->copy_count, reason);
 }
 
-/* Whether every member takes its share by itself, and tells the table of moves by hand. None may be
- * too full either, or partitions would go back and forth as the amount of data swings.
+/* Whether every member takes its share by itself. None may be too full either, or partitions would
+ * go back and forth as the amount of data swings.
  */
 static bool may_keep_even(const struct planner *planner)
 {
@@ -321,8 +321,7 @@ static bool may_keep_even(const struct planner *planner)
 		const struct member *member = membership_living_at(members_of(planner), i);
 
 		if (member &&
-		    (member->node.health.settings.rebalancing != NODE_REBALANCING_AUTOMATIC ||
-		     !(member->node.features & WIRE_FEATURE_EVEN_SHARES)))
+		    member->node.health.settings.rebalancing != NODE_REBALANCING_AUTOMATIC)
 			return false;
 	}
 	return planner->relieve_at_ms == 0;

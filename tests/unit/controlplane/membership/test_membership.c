@@ -983,7 +983,7 @@ static void test_a_member_of_an_old_release_is_found(void)
 	struct node other = node_of(2, 100, 0, 1), third = node_of(3, 100, 0, 1);
 
 	now_ms = 1000;
-	self.features = WIRE_FEATURE_FULL_SYNC;
+	self.features = WIRE_FEATURE_COPIES;
 	CU_ASSERT_EQUAL_FATAL(membership_create(&machine, &options, &self, now_ms), 0);
 	step(&joined);
 	CU_ASSERT_PTR_NULL(membership_find_too_old(machine));

@@ -33,10 +33,17 @@ static void plain_operations_agree_with_the_table(void)
 	CU_ASSERT_EQUAL(plain, 10);
 }
 
+/* A node of release 0.7.0 has announced these, and decides by them whether a member is too old. */
+static void members_announce_the_features_of_the_last_release(void)
+{
+	CU_ASSERT_EQUAL(WIRE_FEATURES_OF_MEMBERS & 0x66b5cffc, 0x66b5cffc);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(plain_operations_agree_with_the_table),
+		UNIT_TEST(members_announce_the_features_of_the_last_release),
 		{ NULL, NULL },
 	};
 
