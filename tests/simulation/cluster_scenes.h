@@ -4,6 +4,7 @@
 #define TESTS_SIMULATION_CLUSTER_SCENES_H
 
 #include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/cluster_check.h"
 #include "tests/simulation/scenes.h"
@@ -30,6 +31,7 @@ static inline void prevent_corrections(struct sim *sim, uint32_t index)
 	struct node self = *cluster_self(cluster_at(sim, index));
 
 	self.health.settings.rebalancing = NODE_REBALANCING_UNKNOWN;
+	cluster_at(sim, index)->config.self.health.settings = self.health.settings;
 	cluster_run(cluster_at(sim, index),
 		    &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }

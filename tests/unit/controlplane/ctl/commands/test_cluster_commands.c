@@ -21,6 +21,10 @@
 
 static const struct fake_step nothing[] = { { 0 } };
 
+/* `cluster check` also asks for the findings on security: in a pipe only for its node's, and with --wide for all. */
+#define OWN_SECURITY { .request = "GET /v1/security/local", .status = 200, .reply = "{}" }
+#define ALL_SECURITY { .request = "GET /v1/security", .status = 200, .reply = "{}" }
+
 /* ---- looking ---- */
 
 #define SICK                                                                                       \
@@ -76,10 +80,12 @@ static void check_exits_with_no_when_something_is_wrong(void)
 {
 	static const struct fake_step sick[] = {
 		{ .request = "GET /v1/cluster", .status = 200, .reply = SICK },
+		OWN_SECURITY,
 		{ 0 },
 	};
 	static const struct fake_step well[] = {
 		{ .request = "GET /v1/cluster", .status = 200, .reply = "{\"problems\": []}" },
+		OWN_SECURITY,
 		{ 0 },
 	};
 	struct ctl_run run;
@@ -125,47 +131,46 @@ static void status_names_the_voters_and_their_leader(void)
 	expect_voters(MEMBER, NULL);
 }
 
+/* Runs `cluster check` at a node that answers with 'reply'. */
+static void run_check(struct ctl_run *run, const char *reply, bool is_wide)
+{
+	const struct fake_step steps[] = {
+		{ .request = "GET /v1/cluster", .status = 200, .reply = reply },
+		is_wide ? (struct fake_step)ALL_SECURITY : (struct fake_step)OWN_SECURITY,
+		{ 0 },
+	};
+
+	ctl_run_steps(run, steps, CTL_WORDS("cluster", "check", is_wide ? "--wide" : NULL));
+}
+
 static void check_tells_the_margin_only_when_asked(void)
 {
-	static const struct fake_step present[] = {
-		{ .request = "GET /v1/cluster",
-		  .status = 200,
-		  .reply = "{\"problems\": [], \"survives\": {\"failures\": 1, \"text\": "
-			   "\"why\"}}" },
-		{ 0 },
-	};
-	static const struct fake_step earlier[] = {
-		{ .request = "GET /v1/cluster", .status = 200, .reply = "{\"problems\": []}" },
-		{ 0 },
-	};
+	static const char reply[] =
+		"{\"problems\": [], \"survives\": {\"failures\": 1, \"text\": \"why\"}}";
 	struct ctl_run run;
 
-	ctl_run_steps(&run, present, CTL_WORDS("cluster", "check"));
+	run_check(&run, reply, false);
 	CU_ASSERT_STRING_EQUAL(run.out, "all is well\n");
 	ctl_run_fini(&run);
-	ctl_run_steps(&run, present, CTL_WORDS("cluster", "check", "--wide"));
+	run_check(&run, reply, true);
 	CU_ASSERT_STRING_EQUAL(run.out, "survives    1 more failure; why\nall is well\n");
 	ctl_run_fini(&run);
-	ctl_run_steps(&run, earlier, CTL_WORDS("cluster", "check", "--wide"));
+	run_check(&run, "{\"problems\": []}", true);
 	CU_ASSERT_STRING_EQUAL(run.out, "all is well\n");
 	ctl_run_fini(&run);
 }
 
 static void check_keeps_new_kinds_of_advice_out_of_a_pipe(void)
 {
-	static const struct fake_step advised[] = {
-		{ .request = "GET /v1/cluster",
-		  .status = 200,
-		  .reply = "{\"problems\": [], \"advice\": [{\"kind\": \"stays_empty\", \"text\": "
-			   "\"newer\"}, {\"kind\": \"unsealed\", \"text\": \"older\"}]}" },
-		{ 0 },
-	};
+	static const char reply[] =
+		"{\"problems\": [], \"advice\": [{\"kind\": \"stays_empty\", \"text\": "
+		"\"newer\"}, {\"kind\": \"unsealed\", \"text\": \"older\"}]}";
 	struct ctl_run run;
 
-	ctl_run_steps(&run, advised, CTL_WORDS("cluster", "check"));
+	run_check(&run, reply, false);
 	CU_ASSERT(strstr(run.out, "older") && !strstr(run.out, "newer"));
 	ctl_run_fini(&run);
-	ctl_run_steps(&run, advised, CTL_WORDS("cluster", "check", "--wide"));
+	run_check(&run, reply, true);
 	CU_ASSERT(strstr(run.out, "older") && strstr(run.out, "newer"));
 	ctl_run_fini(&run);
 }
@@ -177,10 +182,12 @@ static void check_waits_shortly_for_a_member_that_has_just_joined(void)
 	static const struct fake_step passing[] = {
 		{ .request = "GET /v1/cluster", .status = 200, .reply = fenced, .times = 2 },
 		{ .request = "GET /v1/cluster", .status = 200, .reply = "{\"problems\": []}" },
+		OWN_SECURITY,
 		{ 0 },
 	};
 	static const struct fake_step staying[] = {
 		{ .request = "GET /v1/cluster", .status = 200, .reply = fenced, .times = 16 },
+		OWN_SECURITY,
 		{ 0 },
 	};
 	struct ctl_run run;
@@ -219,10 +226,12 @@ static void lost_items_can_be_left_out_of_the_check(void)
 		{ .request = "GET /v1/cluster",
 		  .status = 200,
 		  .reply = "{\"problems\": [{\"kind\": \"items_lost\", \"text\": \"b lost 5\"}]}" },
+		OWN_SECURITY,
 		{ 0 },
 	};
 	static const struct fake_step sick[] = {
 		{ .request = "GET /v1/cluster", .status = 200, .reply = SICK },
+		OWN_SECURITY,
 		{ 0 },
 	};
 	struct ctl_run run;
@@ -307,7 +316,7 @@ static void no_old_secrets_are_reported_only_if_all_nodes_have_looked(void)
 		{ "{\"with_old_secret\": [], \"secrets_unchecked\": []}", CTL_OK, "no connection" },
 		{ "{\"with_old_secret\": [], \"secrets_unchecked\": [\"b\"]}", CTL_ERROR,
 		  "node b" },
-		{ "{\"by_requests\": []}", CTL_ERROR, "is not upgraded" },
+		{ "{\"by_requests\": []}", CTL_ERROR, "cannot tell who has an old secret" },
 	};
 	struct ctl_run run;
 
@@ -784,6 +793,7 @@ static void what_a_node_answers_is_printed_safely(void)
 	static const char refusal[] = "{\"error\": {\"message\": \"\\u001b]0;owned\\u0007\\n\"}}";
 	const struct fake_step steps[] = {
 		{ .request = "GET /v1/cluster", .status = 200, .reply = problem },
+		OWN_SECURITY,
 		{ .request = NULL }
 	};
 	const struct fake_step refused[] = {
@@ -811,6 +821,7 @@ static void effects_stand_under_their_cause(void)
 		  .reply = "{\"problems\": [{\"kind\": \"x\", \"text\": \"one\", \"cause\": \"y\"},"
 			   "{\"kind\": \"y\", \"text\": \"two\"}, {\"kind\": \"y\", \"text\": "
 			   "\"three\"}]}" },
+		OWN_SECURITY,
 		{ 0 },
 	};
 	struct ctl_run run;

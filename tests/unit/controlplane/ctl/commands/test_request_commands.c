@@ -259,7 +259,8 @@ static const struct fake_step top_steps[] = {
 			    " \"limit_bytes\": 4194304, \"busy_share\": 0.5, \"sessions\": 3,"
 			    " \"workers\": [{\"busy_share\": 0}, {\"busy_share\": 0.5,"
 			    " \"operations_per_s\": 1500.0, \"mean_burst\": 2.5}]},"
-			    " {\"name\": \"b\", \"error\": \"it is older\"}]}"),
+			    " {\"name\": \"b\", \"error\": \"it is older\"}],"
+			    " \"cluster\": {\"items\": 12000}}"),
 	GET("/v1/migrations",
 	    "{\"jobs\": [{\"partition\": 7, \"from\": \"a\", \"to\": \"b\", \"phase\": \"copying\","
 	    " \"bytes\": 1, \"bytes_expected\": 2, \"bytes_per_s\": 1, \"eta_ms\": 1}]}"),
