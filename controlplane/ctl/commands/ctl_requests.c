@@ -126,11 +126,11 @@ static enum ctl_exit judge_old_secrets(struct ctl *ctl, const json_t *reply)
 	const json_t *unchecked = json_object_get(reply, "secrets_unchecked");
 	const char *name = json_string_value(json_array_get(unchecked, 0));
 
-	if (json_array_size(json_object_get(reply, "with_old_secret")) > 0 || !name)
+	if (json_array_size(json_object_get(reply, "with_old_secret")) > 0 || (unchecked && !name))
 		return CTL_OK;
 	return command_fail(ctl, CTL_ERROR,
-			    "cannot tell who has an old secret, because node %s does not answer",
-			    name);
+			    "cannot tell who has an old secret, because %s%s does not answer",
+			    name ? "node " : "a node", name ? name : "");
 }
 
 static enum ctl_exit run_clients(struct ctl *ctl, int argc, char **argv)

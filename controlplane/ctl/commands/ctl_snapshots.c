@@ -61,13 +61,13 @@ static enum ctl_exit print_nodes(struct ctl *ctl, const json_t *reply)
 	result = json_table_print(&table, ctl->out);
 	for (size_t i = 0; i < json_array_size(nodes); i++) {
 		const json_t *node = json_array_get(nodes, i);
-		const uint64_t former = json_integer_at(node, "file.all_partitions") -
-					json_integer_at(node, "file.partitions");
+		const uint64_t all = json_integer_at(node, "file.all_partitions");
+		const uint64_t own = json_integer_at(node, "file.partitions");
 
-		if (former > 0)
+		if (all > own)
 			printable_line(ctl->out,
 				       "former partitions at %s: %" PRIu64 ", " FORMER_TEXT,
-				       json_text_at(node, "name"), former);
+				       json_text_at(node, "name"), all - own);
 		if (json_text_at(node, "failure")[0])
 			printable_line(ctl->out, "failure at %s: %s", json_text_at(node, "name"),
 				       json_text_at(node, "failure"));
