@@ -119,6 +119,21 @@ void printable_write(const void *bytes, size_t size, const char *kept, FILE *out
 	}
 }
 
+const char *printable_ascii(char *shown, size_t shown_size, const void *bytes, size_t size)
+{
+	const unsigned char *text = bytes;
+	size_t used = 0;
+
+	shown[0] = '\0';
+	for (size_t i = 0; i < size && used + PRINTABLE_ASCII_SIZE(1) <= shown_size; i++) {
+		const bool is_shown = text[i] >= ' ' && text[i] <= '~';
+
+		used += (size_t)snprintf(shown + used, shown_size - used,
+					 is_shown ? "%c" : "\\x%02x", text[i]);
+	}
+	return shown;
+}
+
 void printable_vprint(FILE *out, const char *format, va_list arguments)
 {
 	char *text;

@@ -13,6 +13,13 @@
  */
 void printable_write(const void *bytes, size_t size, const char *kept, FILE *out);
 
+/* Copies bytes to 'shown' as a string for a message, with \xNN for each that is not printable ASCII.
+ * So a character that is invisible, or looks like another, can be seen. The copy ends early if
+ * 'shown_size' is less than PRINTABLE_ASCII_SIZE(size). Returns 'shown'.
+ */
+const char *printable_ascii(char *shown, size_t shown_size, const void *bytes, size_t size);
+#define PRINTABLE_ASCII_SIZE(size) (4 * (size) + 1)
+
 /* Whether printable_write() would print all of it as it is. */
 bool printable_is_text(const void *bytes, size_t size, const char *kept);
 

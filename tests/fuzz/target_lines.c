@@ -49,7 +49,7 @@ static void check_bytes(const json_t *object, const char *name, const void *byte
 	free(read);
 }
 
-/* The line of an item is that item, to this reader and to jansson, with which older releases read it. */
+/* The line of an item is that item, to this reader and to another parser of JSON. */
 static void check_line(const struct item_line *item)
 {
 	struct item_reader *reader;
@@ -84,7 +84,7 @@ static void check_text(const json_t *object, const char *name, const void *bytes
 {
 	const json_t *text = json_object_get(object, name);
 
-	if (json_string_length(text) > 0)
+	if (json_is_string(text))
 		FUZZ_CHECK(
 			are_same(json_string_value(text), json_string_length(text), bytes, size));
 }

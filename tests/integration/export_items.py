@@ -113,20 +113,33 @@ ITEMS = [{"key": "a", "value": "gr\u00fc\u00df \U0001f600\0\"", "ttl_ms": 600000
          {"key": "17", "value_base64": "+/8" + "A" * 79 + "=="}]
 
 
+CLEAN = "".join(json.dumps(item, ensure_ascii=False) + "\n" for item in ITEMS)
+
+
 def forms():
-    clean = "".join(json.dumps(item, ensure_ascii=False) + "\n" for item in ITEMS)
-    indented = json.dumps(ITEMS, indent=4).replace("\n", "\r\n")
-    yield from (clean.encode(encoding) for encoding in ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"))
-    yield from (clean.replace("\n", end).encode() for end in ("\r\n", "\r", "\n\n \t\n", ",\n", "\n\ufeff", ""))
+    yield from (CLEAN.encode(encoding) for encoding in ("utf-8", "utf-8-sig"))
+    yield from (CLEAN.replace("\n", end).encode() for end in ("\r\n", "\r", "\n\n \t\n", "\n\ufeff", ""))
     yield "".join(json.dumps(item, indent=2) + "\n" for item in ITEMS).encode()  # jq
-    yield json.dumps(ITEMS).encode()
-    yield indented.replace('"key"', '"Key"').replace('"value"', '"Value"').encode("utf-16")  # PowerShell
-    for old, news in (("600000", ("600000.0", "6e5", '"600000"', '" 6.00E+05"', "599999.5")),
-                      (": 4", (": 4.0", ': "4"')), ('"17"', ("17",)),
+    for old, news in (("600000", ("600000.0", '"600000"', "599999.5")), (": 4", (": 4.0", ': "4"')),
                       ("+/8", ("-_8", "+/\\r\\n8", "+\\/8")), ("==", ("", "==\\n")),
-                      ('"17"', [f'"17", "value": {empty}, "ttl_ms": {empty}, "flags": {empty}' for empty in ("null", '""')]),
-                      ('"17"', [f'"17", "ttl_ms": {never}, "size": 61' for never in ("-1", "Infinity")])):
-        yield from (clean.replace(old, new).encode() for new in news)
+                      ('"17"', ('"17", "value": null, "ttl_ms": null, "flags": null',))):
+        yield from (CLEAN.replace(old, new).encode() for new in news)
+
+
+def refused_files():
+    """Each file has its mistake in the first item, so nothing may be stored."""
+    node = Node()
+    node.flush()
+    rows = [(CLEAN.encode(encoding), "iconv") for encoding in ("utf-16", "utf-16-le", "utf-16-be", "utf-32")]
+    rows += [(CLEAN.encode("cp1252", "replace"), "is not UTF-8"), (json.dumps(ITEMS).encode(), "jq -c '.[]'")]
+    rows += [(CLEAN.replace(old, new, 1).encode(), cause) for old, new, cause in (
+        ('"key"', '"Key"', 'unknown member "Key"'), ('"ttl_ms"', '"ttl"', 'unknown member "ttl"'),
+        ('"flags"', '"id": 1, "flags"', 'unknown member "id"'), ("600000", "-1", "null for none"),
+        ("600000", '"600.000"', "only digits"), (" ", "\u00a0", r"not '\xc2\xa0"))]
+    for form, cause in rows:
+        said = ctl("import", given=form, code=5)[1]
+        assert "line 1 is not an item" in said and cause in said, said
+    assert int(ctl("count")[0]) == 0
 
 
 def usual_files():
@@ -150,8 +163,8 @@ def old_file(path):
         expect_item(node, key, value, item.get("flags", 0), (before + left, time.time() + left) if left else None)
 
 
-def old_scripts():
-    """Scripts that were written for 772d6b6 know only ttl_ms, and read the last line."""
+def edited_times():
+    """A script may change or remove either time of an exported line."""
     node = Node()
     node.set(b"edited", b"v", expiry=3600)
     fresh = json.loads(ctl("export", "edited")[0])
@@ -164,10 +177,6 @@ def old_scripts():
             expect_item(node, b"edited", b"v", 0, left and (before + left, time.time() + left))
     said = ctl("import", given=json.dumps(stale).encode())[1]
     assert not node.get(b"edited") and "1 of the items had expired" in said and said.endswith("\n1 items imported\n"), said
-    lines = b'{"key": "edited", "value": "v", "id": 1}\n' * 2 + b'{"key": "edited", "value": "v", "due": 1}'
-    said = ctl("import", given=lines)[1].splitlines()
-    assert len(said) == 3 and 'line 1: the unknown member "id"' in said[0] and 'line 3: the unknown member "due"' in said[1], said
-    expect_item(node, b"edited", b"v")
     said = ctl("import", given=b'{"key": "k", "value": "%s"}\n' % (b"v" * 1100000), code=5)[1]
     assert said.endswith("\n0 items imported, 1 not\n"), said
 
@@ -227,13 +236,11 @@ def changes():
 
 
 class OtherNode(http.server.BaseHTTPRequestHandler):
-    """Lists the key 'b' with a minute to live: as an older release does, or with a clock that is a day ahead."""
+    """Lists the key 'b' with a minute to live: by a clock that is a day ahead."""
     def do_GET(self):
         now_ms = int(time.time() + 86400) * 1000
-        page = {"next": None, "keys": [{"key": "b", "size": 3, "ttl_ms": 60000}]}
-        if "ahead" in self.path:
-            page = {"next": None, "now_ms": now_ms, "packed_base64": text(struct.pack(">QQIB", 0, now_ms + 60000, 3, 1) + b"b")}
-        self.send_response(400 if "older&packed" in self.path else 200)
+        page = {"next": None, "now_ms": now_ms, "packed_base64": text(struct.pack(">QQIB", 0, now_ms + 60000, 3, 1) + b"b")}
+        self.send_response(200)
         self.end_headers()
         self.wfile.write(json.dumps(page).encode())
 
@@ -241,13 +248,12 @@ class OtherNode(http.server.BaseHTTPRequestHandler):
         pass
 
 
-def other_nodes():
+def other_clock():
     server = http.server.HTTPServer(("127.0.0.1", 0), OtherNode)
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    for prefix in ("older", "ahead"):
-        before = time.time()
-        item = json.loads(ctl("--admin", f"127.0.0.1:{server.server_port}", "export", prefix)[0])
-        assert item["value"] == "new" and before + 59 <= item["expires_at_ms"] / 1000 <= time.time() + 62, item
+    before = time.time()
+    item = json.loads(ctl("--admin", f"127.0.0.1:{server.server_port}", "export", "b")[0])
+    assert item["value"] == "new" and before + 59 <= item["expires_at_ms"] / 1000 <= time.time() + 62, item
 
 
 def on_terminal(command, given, prints_there):

@@ -34,7 +34,8 @@ test_random_items_and_databases_come_back_the_same() {
 	printf 'SET k zero\nSELECT 15\nSET k last\nSET "" empty\nSET %0400d long\n' 0 | in_net a redis-cli >"$WORK/output"
 	expect_outcome 0 '"state": "complete", "items": 4,' at 1 -o json backup "$WORK/backup"
 	at 1 flush
-	sed 's/$/\r/' "$WORK/backup" | iconv -t UTF-16 | expect_outcome 0 '4 items stored' at 1 restore -
+	iconv -t UTF-16 "$WORK/backup" | expect_outcome 5 'to UTF-8 with iconv' at 1 restore -
+	sed 's/$/\r/; 1s/^/\xef\xbb\xbf/' "$WORK/backup" | expect_outcome 0 '4 items stored' at 1 restore -
 	expect_equal "values" "$(printf 'GET k\nSELECT 15\nGET k\nGET ""\nGET %0400d\n' 0 | in_net a redis-cli | xargs)" "zero OK last empty long"
 }
 
@@ -194,7 +195,9 @@ test_sections_of_a_file_are_stored_together() {
 	expect_outcome 0 '8000 items stored, 1000 kept' item a restore - <"$WORK/backup"
 	cmp <(at 9 export 2>/dev/null | sort) <(item a export 2>/dev/null | sort)
 	sed '1s/^/[/; $!s/$/,/; $s/$/]/' "$WORK/backup" >"$WORK/array"
-	expect_outcome 0 ' 0 items stored, 9000 kept' item a restore "$WORK/array"
+	expect_outcome 5 'does not begin as a backup' item a restore "$WORK/array"
+	sed 's/$/\r/; 1s/^/\xef\xbb\xbf/' "$WORK/backup" >"$WORK/crlf"
+	expect_outcome 0 ' 0 items stored, 9000 kept' item a restore "$WORK/crlf"
 	head -c 1100000 /dev/zero | at 9 set "$(tail -n 2 "$WORK/backup" | grep -o 'kept:[0-9]*')" - >"$WORK/output"
 	at 9 backup "$WORK/backup" >"$WORK/output"
 	expect_outcome 5 "line $(grep -n value_base64 "$WORK/backup" | cut -d: -f1): .*value_size_max.*restore has failed" item a restore "$WORK/backup"

@@ -35,18 +35,19 @@ test_random_items_come_back_the_same_in_a_cluster() {
 	check round_trip 2
 }
 
-test_files_of_other_programs_and_of_the_last_release_are_imported() {
+test_a_file_is_imported_as_it_is_meant_or_refused() {
 	start
 	check usual_files
+	check refused_files
 	check old_file "$TOP/tests/integration/files/export-772d6b6.jsonl"
-	check old_scripts
+	check edited_times
 	check progress
 }
 
 test_the_time_of_expiry_is_that_of_the_value_and_by_the_own_clock() {
 	start --set storage.partitions=1
 	check changes
-	check other_nodes
+	check other_clock
 }
 
 test_after_a_failure_it_stops_and_can_be_continued() {

@@ -69,7 +69,7 @@ void backup_write_end(struct backup *backup, FILE *out)
 
 static bool has_check(const struct item_reader *reader, uint32_t check)
 {
-	return reader->backup[ITEM_BACKUP_CHECK] == check && reader->unknown_count == 0;
+	return reader->backup[ITEM_BACKUP_CHECK] == check;
 }
 
 static enum item_reader_outcome refuse(struct item_reader *reader, const char *problem)
@@ -97,12 +97,14 @@ static enum item_reader_outcome read_begin(struct backup *backup, struct item_re
 
 	if (outcome == ITEM_READER_END)
 		return refuse(reader, "the input is empty; kubectl exec and podman exec need -i");
-	if (outcome != ITEM_READER_MARK || format == ITEM_BACKUP_ABSENT)
-		return refuse(reader, "the input does not begin as a backup does. Unpack a "
-				      "compressed one; use godwitctl import for an export, and "
-				      "godwitctl snapshot export for a snapshot");
-	if (format != BACKUP_FORMAT)
+	/* The first line of a newer format may have members that the reader has refused. */
+	if (format != ITEM_BACKUP_ABSENT && format > BACKUP_FORMAT)
 		return refuse(reader, "the backup has a newer format: use a newer godwitctl");
+	if (outcome != ITEM_READER_MARK || format != BACKUP_FORMAT)
+		return refuse(reader, "the input does not begin as a backup does. Unpack a "
+				      "compressed one, and convert another encoding to UTF-8 with "
+				      "iconv; use godwitctl import for an export, and godwitctl "
+				      "snapshot export for a snapshot");
 	if (!has_check(reader, add_begin(backup, reader->backup[ITEM_BACKUP_BEGUN_MS])))
 		return refuse_line(reader);
 	return ITEM_READER_MARK;

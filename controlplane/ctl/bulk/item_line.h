@@ -17,13 +17,13 @@ struct item_line {
 	uint32_t flags;
 	uint64_t expires_at_ms; /* unix; 0 = not given */
 	uint64_t ttl_ms;        /* 0 = not given. Counts only without expires_at_ms */
-	bool is_hash; /* the value has another name, so that older releases refuse the line */
+	bool is_hash;           /* the value is a Redis hash, and its member is packed_hash */
 };
 
 /* Bytes that are UTF-8 without zeros are written as text, others in base64. ferror() tells of failures.
  *
- * Older releases, and scripts that were written for them, know only ttl_ms. So a line with both times has a copy of it, ttl_at_export_ms,
- * by which the reader sees that a script has changed or removed it.
+ * A line with both times also has ttl_at_export_ms, a copy of ttl_ms. By that copy the reader sees that a script has changed or
+ * removed ttl_ms, and then ignores expires_at_ms.
  */
 void item_line_write(const struct item_line *item, FILE *out);
 

@@ -1,26 +1,29 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A table of members, and for each the forms that leave no doubt. */
+/* A table names the members of an item, and the function that reads each of them. */
 #include "controlplane/ctl/bulk/item_reader.h"
 
 #include <ctype.h>
-#include <float.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/util/spelling.h"
+#include "controlplane/util/printable.h"
 #include "dataplane/client/godwit.h"
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_hash.h"
 #include "dataplane/wire/wire_transfer.h"
 
-#define NAME_SIZE_MAX 4096u
 #define DIGITS "0123456789"
 #define NOT_ASCII UINT64_C(0x8080808080808080)
 /* March 1973. A time before that counts seconds, or is a time to live. */
-#define EXPIRES_AT_MS_MIN 1e11
+#define EXPIRES_AT_MS_MIN UINT64_C(100000000000)
 /* By so much the clock of the export may be ahead. */
 #define CLOCK_SLACK_MS 86400000u
+
+/* No member has a longer name, and a message shows so much of an unknown one. */
+constexpr size_t NAME_SIZE_MAX = 40;
+/* Every valid number has fewer digits, and so many cannot overflow. */
+constexpr ptrdiff_t USUAL_DIGITS_MAX = 15;
 
 struct member {
 	const char *name;
@@ -61,7 +64,6 @@ void item_reader_destroy(struct item_reader *reader)
 {
 	if (!reader)
 		return;
-	free(reader->name.bytes);
 	free(reader->key.bytes);
 	free(reader->value.bytes);
 	free(reader->other.bytes);
@@ -71,7 +73,6 @@ void item_reader_destroy(struct item_reader *reader)
 bool item_reader_start_at(struct item_reader *reader, uint64_t line)
 {
 	reader->start_line = line;
-	reader->may_be_in_array = line > 1;
 	return json_scan_skip_to(&reader->scan, line);
 }
 
@@ -87,12 +88,6 @@ bool item_reader_is_dry(const struct item_reader *reader)
 }
 
 /* ---- keys and values ---- */
-
-static bool is_whole_number(const char *word)
-{
-	word += *word == '-';
-	return *word && word[strspn(word, DIGITS)] == '\0';
-}
 
 /* Decodes groups of four digits in place, up to the first other byte. Returns their number. */
 static size_t decode_groups(const int8_t *values, uint8_t *bytes, size_t size)
@@ -144,9 +139,8 @@ static bool decode_base64(struct item_reader *reader, struct json_scan_text *tex
 	       json_scan_fail(&reader->scan, "it is not base64: its end is missing");
 }
 
-/* Digits stand for themselves. Of 1.50 or true nobody knows which bytes they were. '*is_given' is false for null. */
-static bool read_bare_bytes(struct json_scan *scan, const struct member *member,
-			    struct json_scan_text *text, bool *is_given)
+/* Only null may stand in place of a text. Nobody knows which bytes 1.50 or true should become. */
+static bool read_null(struct json_scan *scan)
 {
 	char word[JSON_SCAN_WORD_SIZE];
 	int c = json_scan_peek(scan);
@@ -157,17 +151,10 @@ static bool read_bare_bytes(struct json_scan *scan, const struct member *member,
 				      "json.dumps() or jq's tojson",
 				      c == '{' ? "an object" : "an array");
 	json_scan_word(scan, word);
-	*is_given = strcmp(word, "null") != 0;
 	if (!word[0])
-		return json_scan_expected(scan, "text in quotation marks");
-	if (!*is_given)
-		return true;
-	if (member->is_base64 || !is_whole_number(word) || strlen(word) == sizeof(word) - 1)
-		return json_scan_fail(scan, "expected text in quotation marks, not %s", word);
-	free(text->bytes);
-	text->bytes = (uint8_t *)strdup(word);
-	text->size = text->room = text->bytes ? strlen(word) : 0;
-	return text->bytes || json_scan_fail(scan, "there is no memory to read it");
+		return json_scan_expected(scan, "text in double quotation marks");
+	return strcmp(word, "null") == 0 ||
+	       json_scan_fail(scan, "expected text in double quotation marks, not %s", word);
 }
 
 static bool read_quoted_bytes(struct item_reader *reader, const struct member *member,
@@ -186,7 +173,6 @@ static bool read_quoted_bytes(struct item_reader *reader, const struct member *m
 			      size_max, member->is_key ? "key" : "value");
 }
 
-/* A table has columns for both forms, of which one is empty. */
 static bool read_bytes(struct item_reader *reader, const struct member *member,
 		       struct item_line *item)
 {
@@ -194,37 +180,26 @@ static bool read_bytes(struct item_reader *reader, const struct member *member,
 	size_t *size = member->is_key ? &item->key_size : &item->value_size;
 	struct json_scan_text *text = member->is_key ? &reader->key : &reader->value;
 	struct json_scan *scan = &reader->scan;
-	bool is_given = true;
 
-	if (*size > 0)
-		text = &reader->other;
-	if (json_scan_peek(scan) == '"' ? !read_quoted_bytes(reader, member, text)
-					: !read_bare_bytes(scan, member, text, &is_given))
-		return false;
-	if (!is_given)
-		return true;
-	if (*size > 0)
-		return text->size == 0 ||
-		       (text->size == *size && memcmp(text->bytes, *bytes, *size) == 0) ||
-		       json_scan_fail(scan, "the %s is given both as text and in base64",
+	if (json_scan_peek(scan) != '"')
+		return read_null(scan);
+	if (*bytes)
+		return json_scan_fail(scan, "another member has given the %s: remove one of them",
 				      member->is_key ? "key" : "value");
+	if (!read_quoted_bytes(reader, member, text))
+		return false;
 	*bytes = text->bytes;
 	*size = text->size;
 	return true;
 }
 
-/* An empty cell of a table leaves the item a string. */
 static bool read_hash(struct item_reader *reader, const struct member *member,
 		      struct item_line *item)
 {
-	const struct item_line before = *item;
-
+	if (json_scan_peek(&reader->scan) != '"')
+		return read_null(&reader->scan);
 	if (!read_bytes(reader, member, item))
 		return false;
-	if (item->value_size == before.value_size) {
-		item->value = before.value ? item->value : NULL;
-		return true;
-	}
 	item->is_hash = true;
 	return wire_hash_is_valid(item->value, item->value_size) ||
 	       json_scan_fail(
@@ -236,66 +211,20 @@ static bool read_hash(struct item_reader *reader, const struct member *member,
 /* ---- numbers ---- */
 
 struct number {
-	char word[JSON_SCAN_WORD_SIZE];
-	bool is_quoted;
-	bool is_given;
-	double value;
+	bool is_given;     /* false for null */
+	bool has_fraction; /* other than zeros */
+	uint64_t value;    /* rounded up; UINT64_MAX if it is larger */
 };
 
-static bool read_quoted_word(struct item_reader *reader, char word[JSON_SCAN_WORD_SIZE])
-{
-	struct json_scan_text *text = &reader->other;
-	size_t start = 0, end;
-
-	if (!json_scan_text(&reader->scan, text, JSON_SCAN_WORD_SIZE - 1))
-		return false;
-	end = text->size;
-	if (end >= JSON_SCAN_WORD_SIZE || memchr(text->bytes, 0, end))
-		return json_scan_fail(&reader->scan, "expected a number, not such a text");
-	while (start < end && isspace(text->bytes[start]))
-		start++;
-	while (start < end && isspace(text->bytes[end - 1]))
-		end--;
-	memcpy(word, text->bytes + start, end - start);
-	word[end - start] = '\0';
-	return true;
-}
-
-static bool read_word(struct item_reader *reader, struct number *number)
-{
-	number->is_quoted = json_scan_peek(&reader->scan) == '"';
-	if (number->is_quoted)
-		return read_quoted_word(reader, number->word);
-	json_scan_word(&reader->scan, number->word);
-	return number->word[0] || json_scan_expected(&reader->scan, "a number");
-}
-
-/* "60.000" is sixty thousand in half of the world's spreadsheets. */
-static bool may_have_thousands(const char *word)
-{
-	size_t before = strspn(word, DIGITS);
-
-	return before >= 1 && before <= 3 && word[0] != '0' && word[before] == '.' &&
-	       strspn(word + before + 1, DIGITS) == 3 && word[before + 4] == '\0';
-}
-
-static bool says_none(const char *word)
-{
-	return !word[0] || strcmp(word, "null") == 0 || strcasecmp(word, "none") == 0 ||
-	       strcasecmp(word, "false") == 0 || strcasecmp(word, "never") == 0;
-}
-
-/* Takes digits that stand whole in the input, and end their member. So what an export has written
- * needs no strtod(), which would take a fifth of the time of an import.
- */
+/* Takes digits that stand whole in the input and end their member, as an export writes them. */
 static bool take_usual_number(struct text_input *input, uint64_t *value)
 {
 	const uint8_t *at = input->at;
 	uint64_t sum = 0;
 
-	if (input->end - at <= DBL_DIG)
+	if (input->end - at <= USUAL_DIGITS_MAX)
 		return false;
-	for (; at < input->at + DBL_DIG && *at >= '0' && *at <= '9'; at++)
+	for (; at < input->at + USUAL_DIGITS_MAX && *at >= '0' && *at <= '9'; at++)
 		sum = sum * 10 + (uint64_t)(*at - '0');
 	if (at == input->at || (*at != ',' && *at != '}'))
 		return false;
@@ -304,72 +233,76 @@ static bool take_usual_number(struct text_input *input, uint64_t *value)
 	return true;
 }
 
-/* NaN may be an empty cell, or what a calculation has left. */
-static bool read_number(struct item_reader *reader, struct number *number)
+/* A text may have only digits, because the point in "60.000" may separate thousands or decimals. */
+static bool read_quoted_number(struct item_reader *reader, struct number *number)
 {
-	const char *word = number->word;
-	const uint8_t *start;
-	uint64_t value;
-	char *end;
+	struct json_scan_text *text = &reader->other;
+	char word[JSON_SCAN_WORD_SIZE];
 
-	json_scan_peek(&reader->scan);
-	start = reader->scan.input.at;
-	if (take_usual_number(&reader->scan.input, &value)) {
-		memcpy(number->word, start, DBL_DIG);
-		number->word[reader->scan.input.at - start] = '\0';
-		number->value = (double)value;
-		number->is_given = true;
-		return true;
-	}
-	if (!read_word(reader, number))
+	if (!json_scan_text(&reader->scan, text, sizeof(word)))
 		return false;
-	number->is_given = !says_none(word);
-	if (!number->is_given)
-		return true;
-	if (strcasecmp(word, "NaN") == 0)
-		return json_scan_fail(&reader->scan, "NaN is no number: write null for none");
-	number->value = strtod(word, &end);
-	if (*end || (word[strspn(word, DIGITS ".eE+-")] && strcmp(word, "Infinity") != 0))
+	printable_ascii(word, sizeof(word), text->bytes, text->size);
+	if (text->size == 0 || strspn(word, DIGITS) != text->size)
 		return json_scan_fail(&reader->scan,
-				      "expected a number without a unit or commas, not '%s'", word);
-	if (number->is_quoted && may_have_thousands(word))
-		return json_scan_fail(&reader->scan,
-				      "the point in '%s' may separate thousands or decimals: write "
-				      "the number without it",
+				      "expected only digits in the quotation marks, or null for "
+				      "none, not \"%s\"",
 				      word);
+	number->value = strtoull(word, nullptr, 10);
 	return true;
 }
 
-/* Redis says -1 of a key that never expires, and Godwit's Python package infinity. */
-static bool is_time(const struct number *number)
+/* Reads null, or digits with an optional fraction. A number with an exponent may have lost digits. */
+static bool read_bare_number(struct json_scan *scan, struct number *number)
 {
-	return number->is_given && number->value != -1 && strcmp(number->word, "Infinity") != 0;
+	char word[JSON_SCAN_WORD_SIZE];
+	const char *fraction;
+
+	json_scan_word(scan, word);
+	if (!word[0])
+		return json_scan_expected(scan, "a number");
+	number->is_given = strcmp(word, "null") != 0;
+	if (!number->is_given)
+		return true;
+	fraction = word + strspn(word, DIGITS);
+	fraction += *fraction == '.';
+	if (!isdigit((uint8_t)word[0]) || fraction[strspn(fraction, DIGITS)])
+		return json_scan_fail(scan,
+				      "expected a number without a sign, an exponent or a unit, or "
+				      "null for none, not %s",
+				      word);
+	number->has_fraction = fraction[strspn(fraction, "0")] != '\0';
+	number->value = strtoull(word, nullptr, 10);
+	number->value += number->has_fraction && number->value < UINT64_MAX;
+	return true;
 }
 
-static uint64_t rounded_up(double value)
+[[nodiscard]] static bool read_number(struct item_reader *reader, struct number *number)
 {
-	return (uint64_t)value + ((double)(uint64_t)value < value);
+	struct json_scan *scan = &reader->scan;
+
+	*number = (struct number){ .is_given = true };
+	if (json_scan_peek(scan) == '"')
+		return read_quoted_number(reader, number);
+	return take_usual_number(&scan->input, &number->value) || read_bare_number(scan, number);
 }
 
 /* 0 is 'never' in all of Godwit, but 'now' to Redis. */
 static bool read_duration(struct item_reader *reader, uint64_t *ms)
 {
-	struct number number = { 0 };
+	struct number number;
 
 	if (!read_number(reader, &number))
 		return false;
-	if (!is_time(&number))
-		return true;
-	if (number.value == 0)
+	if (number.is_given && number.value == 0)
 		return json_scan_fail(&reader->scan,
 				      "0 may mean 'never expires' or 'has expired': write null, "
 				      "or leave the item out");
-	if (number.value < 0 || number.value > (double)GODWIT_TTL_MS_MAX)
+	if (number.value > GODWIT_TTL_MS_MAX)
 		return json_scan_fail(&reader->scan,
 				      "expected milliseconds up to %" PRIu64
-				      " (136 years), or null or -1 for never, not %s",
-				      GODWIT_TTL_MS_MAX, number.word);
-	*ms = rounded_up(number.value);
+				      " (136 years), or null for never",
+				      GODWIT_TTL_MS_MAX);
+	*ms = number.value;
 	return true;
 }
 
@@ -391,70 +324,46 @@ static bool read_ttl_at_export(struct item_reader *reader, const struct member *
 static bool read_expiry(struct item_reader *reader, const struct member *member,
 			struct item_line *item)
 {
-	struct number number = { 0 };
+	const uint64_t latest_ms = reader->now_ms + GODWIT_TTL_MS_MAX + CLOCK_SLACK_MS;
+	struct number number;
 
 	(void)member;
 	if (!read_number(reader, &number))
 		return false;
-	if (!is_time(&number))
-		return true;
-	if (number.value < EXPIRES_AT_MS_MIN ||
-	    number.value > (double)(reader->now_ms + GODWIT_TTL_MS_MAX + CLOCK_SLACK_MS))
+	if (number.is_given && (number.value < EXPIRES_AT_MS_MIN || number.value > latest_ms))
 		return json_scan_fail(&reader->scan,
 				      "expected milliseconds since 1970, such as %" PRIu64
-				      ", or null for never, not %s",
-				      reader->now_ms, number.word);
-	if (strchr(number.word, 'E') && strlen(number.word) <= strlen("1.23456E+12"))
-		return json_scan_fail(
-			&reader->scan,
-			"%s is rounded to hours, as a spreadsheet shows it: write all "
-			"its digits",
-			number.word);
-	item->expires_at_ms = rounded_up(number.value);
+				      ", or null for never, not %" PRIu64,
+				      reader->now_ms, number.value);
+	item->expires_at_ms = number.value;
 	return true;
 }
 
 static bool read_flags(struct item_reader *reader, const struct member *member,
 		       struct item_line *item)
 {
-	struct number number = { 0 };
+	struct number number;
 
 	(void)member;
 	if (!read_number(reader, &number))
 		return false;
-	if (!number.is_given)
-		return true;
-	if (number.value < 0 || number.value > UINT32_MAX ||
-	    (double)(uint32_t)number.value != number.value)
-		return json_scan_fail(&reader->scan,
-				      "expected a whole number from 0 to %" PRIu32 ", not %s",
-				      UINT32_MAX, number.word);
+	if (number.has_fraction || number.value > UINT32_MAX)
+		return json_scan_fail(&reader->scan, "expected a whole number from 0 to %" PRIu32,
+				      UINT32_MAX);
 	item->flags = (uint32_t)number.value;
 	return true;
 }
 
-/* What `keys` and `get` print beside an item says nothing that could be stored. */
-static bool skip_remark(struct item_reader *reader, const struct member *member,
-			struct item_line *item)
-{
-	(void)member;
-	(void)item;
-	return json_scan_skip_value(&reader->scan, &reader->other, WIRE_TRANSFER_SIZE_MAX);
-}
-
-/* Whatever is not a backup's number counts as absent, because an import has no use for it. */
 static bool read_backup(struct item_reader *reader, const struct member *member,
 			struct item_line *item)
 {
-	char word[JSON_SCAN_WORD_SIZE];
+	struct number number;
 
-	if (take_usual_number(&reader->scan.input, &reader->backup[member->backup]))
-		return true;
-	if (!isdigit(json_scan_peek(&reader->scan)))
-		return skip_remark(reader, member, item);
-	json_scan_word(&reader->scan, word);
-	if (strlen(word) <= DBL_DIG && is_whole_number(word))
-		reader->backup[member->backup] = strtoull(word, NULL, 10);
+	(void)item;
+	if (!read_number(reader, &number))
+		return false;
+	if (number.is_given)
+		reader->backup[member->backup] = number.value;
 	return true;
 }
 
@@ -475,84 +384,19 @@ static const struct member members[] = {
 	{ .name = "value_base64", .read = read_bytes, .is_base64 = true },
 	{ .name = "packed_hash", .read = read_hash },
 	{ .name = "packed_hash_base64", .read = read_hash, .is_base64 = true },
-	{ .name = "size", .read = skip_remark },
-	{ .name = "version", .read = skip_remark },
-	{ .name = "status", .read = skip_remark },
 	{ .name = "godwit_backup", .read = read_backup, .backup = ITEM_BACKUP_FORMAT },
 	{ .name = "backup_begun_ms", .read = read_backup, .backup = ITEM_BACKUP_BEGUN_MS },
 	{ .name = "backup_items", .read = read_backup, .backup = ITEM_BACKUP_ITEMS },
 };
 
-/* PowerShell writes Key and Value. */
 static const struct member *find_member(const struct json_scan_text *name)
 {
 	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
 		if (strlen(members[i].name) == name->size &&
-		    strncasecmp(members[i].name, (const char *)name->bytes, name->size) == 0)
+		    memcmp(members[i].name, name->bytes, name->size) == 0)
 			return &members[i];
 	}
 	return NULL;
-}
-
-/* What was seen of an object. */
-struct seen {
-	uint32_t members; /* a bit for each */
-	bool has_time;
-	bool has_flags;
-	char like_time[ITEM_READER_NAME_SIZE]; /* unknown members; "" = none */
-	char like_flags[ITEM_READER_NAME_SIZE];
-};
-
-static bool is_like(const char *name, const char *known)
-{
-	return spelling_is_close(spelling_distance(name, known), known);
-}
-
-/* What other servers and their clients call it. */
-static bool is_like_time(const char *name)
-{
-	static const char *const parts[] = { "expir",   "exptime", "to_live", "tolive", "lifetime",
-					     "max_age", "maxage",  "timeout", "until" };
-	static const char *const names[] = { "ex", "px", "exat", "pxat", "exp", "pttl" };
-
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
-		if (strcasestr(name, parts[i]))
-			return true;
-	}
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		if (strcasecmp(name, names[i]) == 0)
-			return true;
-	}
-	return (strcasestr(name, "ttl") && !strcasestr(name, "ttle")) || is_like(name, "ttl_ms");
-}
-
-static void note_unknown(struct item_reader *reader, const char name[ITEM_READER_NAME_SIZE])
-{
-	size_t i = 0;
-
-	while (i < reader->unknown_count && strcmp(reader->unknown[i].name, name) != 0)
-		i++;
-	if (i < reader->unknown_count || i == ITEM_READER_UNKNOWN_MAX)
-		return;
-	reader->unknown[i].line = reader->scan.line;
-	memcpy(reader->unknown[i].name, name, ITEM_READER_NAME_SIZE);
-	reader->unknown_count++;
-}
-
-/* Older releases left out all that they did not know, and scripts rely on that. */
-static bool skip_unknown(struct item_reader *reader, struct seen *seen)
-{
-	bool is_null = json_scan_peek(&reader->scan) == 'n';
-	char name[ITEM_READER_NAME_SIZE];
-
-	snprintf(name, sizeof(name), "%.*s", (int)reader->name.size,
-		 (const char *)reader->name.bytes);
-	note_unknown(reader, name);
-	if (!is_null && is_like_time(name))
-		memcpy(seen->like_time, name, sizeof(name));
-	else if (!is_null && (strcasestr(name, "flag") || spelling_distance(name, "flags") == 1))
-		memcpy(seen->like_flags, name, sizeof(name));
-	return skip_remark(reader, NULL, NULL);
 }
 
 /* Takes a name that stands whole in the input as an export spells it, which needs no copy. */
@@ -560,7 +404,7 @@ static const struct member *take_usual_name(struct text_input *input)
 {
 	const uint8_t *name = input->at + 1;
 
-	if (input->end - name < ITEM_READER_NAME_SIZE)
+	if (input->end - name <= (ptrdiff_t)NAME_SIZE_MAX)
 		return NULL;
 #pragma GCC unroll 32
 	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
@@ -574,24 +418,29 @@ static const struct member *take_usual_name(struct text_input *input)
 	return NULL;
 }
 
-/* '*member' becomes NULL for an unknown name, which is then in 'reader->name'. */
 static bool read_name(struct item_reader *reader, const struct member **member)
 {
 	struct json_scan *scan = &reader->scan;
+	struct json_scan_text *name = &reader->other;
+	char shown[PRINTABLE_ASCII_SIZE(NAME_SIZE_MAX)];
 
 	if (json_scan_peek(scan) != '"')
-		return json_scan_expected(scan, "the name of a member in quotation marks");
+		return json_scan_expected(scan, "the name of a member in double quotation marks");
 	*member = take_usual_name(&scan->input);
 	if (*member)
 		return true;
-	if (!json_scan_text(scan, &reader->name, NAME_SIZE_MAX))
+	if (!json_scan_text(scan, name, NAME_SIZE_MAX))
 		return false;
-	*member = find_member(&reader->name);
-	return reader->name.size <= NAME_SIZE_MAX ||
-	       json_scan_fail(scan, "the name of a member has more than %u bytes", NAME_SIZE_MAX);
+	*member = find_member(name);
+	return *member ||
+	       json_scan_fail(scan,
+			      "unknown member \"%s\": rename or remove it; godwitctl help import "
+			      "lists the members",
+			      printable_ascii(shown, sizeof(shown), name->bytes, name->size));
 }
 
-static bool read_member(struct item_reader *reader, struct item_line *item, struct seen *seen)
+/* '*seen' has a bit for each member that the object has had. */
+static bool read_member(struct item_reader *reader, struct item_line *item, uint32_t *seen)
 {
 	struct json_scan *scan = &reader->scan;
 	const struct member *member = NULL;
@@ -599,34 +448,14 @@ static bool read_member(struct item_reader *reader, struct item_line *item, stru
 	reader->member = NULL;
 	if (!read_name(reader, &member))
 		return false;
-	reader->member = member ? member->name : NULL;
+	reader->member = member->name;
 	if (json_scan_peek(scan) != ':')
 		return json_scan_expected(scan, "':'");
 	json_scan_take(scan);
-	if (!member)
-		return skip_unknown(reader, seen);
-	if (seen->members & 1u << (member - members))
+	if (*seen & 1u << (member - members))
 		return json_scan_fail(scan, "it is given twice");
-	seen->members |= 1u << (member - members);
-	seen->has_time |= member->read == read_ttl || member->read == read_expiry;
-	seen->has_flags |= member->read == read_flags;
+	*seen |= 1u << (member - members);
 	return member->read(reader, member, item);
-}
-
-/* An item must not lose its time or its flags because they have another name. */
-static bool check_unknown(struct item_reader *reader, const struct seen *seen)
-{
-	if (seen->like_time[0] && !seen->has_time)
-		return json_scan_fail(&reader->scan,
-				      "unknown member \"%s\": write a time as ttl_ms or "
-				      "expires_at_ms, or add \"ttl_ms\": null for none",
-				      seen->like_time);
-	if (seen->like_flags[0] && !seen->has_flags)
-		return json_scan_fail(&reader->scan,
-				      "unknown member \"%s\": write client flags as flags, or add "
-				      "\"flags\": 0 for none",
-				      seen->like_flags);
-	return true;
 }
 
 static bool check_item(struct item_reader *reader, const struct item_line *item)
@@ -666,7 +495,7 @@ static inline const uint8_t *copy_usual_text(const uint8_t *at, const uint8_t *e
 }
 
 /* Takes the key, the value and the comma in one step, if they stand as an export writes texts. */
-static void take_usual_start(struct item_reader *reader, struct item_line *item, struct seen *seen)
+static void take_usual_start(struct item_reader *reader, struct item_line *item, uint32_t *seen)
 {
 	struct text_input *input = &reader->scan.input;
 	const uint8_t *at = copy_usual_text(input->at, input->end, "\"key\":\"", &reader->key);
@@ -680,22 +509,17 @@ static void take_usual_start(struct item_reader *reader, struct item_line *item,
 	item->key_size = reader->key.size;
 	item->value = reader->value.bytes;
 	item->value_size = reader->value.size;
-	seen->members = KEY_AND_VALUE;
+	*seen = KEY_AND_VALUE;
 }
 
 /* The brace is next. */
 static bool read_object(struct item_reader *reader, struct item_line *item)
 {
 	struct json_scan *scan = &reader->scan;
-	struct seen seen;
+	uint32_t seen = 0;
 
-	/* Clearing the whole names would take a twentieth of the time for an item. */
-	memset(&seen, 0, offsetof(struct seen, like_time));
-	seen.like_time[0] = seen.like_flags[0] = '\0';
 	*item = (struct item_line){ 0 };
 	reader->ttl_at_export_ms = 0;
-	for (size_t i = 0; i < ITEM_BACKUP_MEMBERS; i++)
-		reader->backup[i] = ITEM_BACKUP_ABSENT;
 	json_scan_take(scan);
 	take_usual_start(reader, item, &seen);
 	while (json_scan_peek(scan) != '}') {
@@ -717,45 +541,44 @@ static bool read_object(struct item_reader *reader, struct item_line *item)
 	reader->end_line = scan->line;
 	if (reader->ttl_at_export_ms != 0 && reader->ttl_at_export_ms != item->ttl_ms)
 		item->expires_at_ms = 0; /* a script has changed or removed ttl_ms */
-	return is_mark(reader, item) || (check_item(reader, item) && check_unknown(reader, &seen));
+	return is_mark(reader, item) || check_item(reader, item);
 }
 
 /* ---- between objects ---- */
 
-/* Files that were joined have one before each part. */
-static bool take_byte_order_mark(struct json_scan *scan)
+/* Skips blanks and the byte order marks of UTF-8: files that were joined have one before each part.
+ * A mark may be split between two reads, so each byte is taken before the next one is seen.
+ */
+static bool skip_to_object(struct json_scan *scan)
 {
-	for (const char *mark = "\xef\xbb\xbf"; *mark; mark++, json_scan_take(scan)) {
-		if (text_input_peek(&scan->input) != (uint8_t)*mark)
-			return false;
+	while (json_scan_peek(scan) == 0xef) {
+		for (const char *mark = "\ufeff"; *mark; mark++, json_scan_take(scan)) {
+			if (text_input_peek(&scan->input) != (uint8_t)*mark)
+				return json_scan_fail(scan, "expected JSON, not the byte 0xef");
+		}
 	}
 	return true;
 }
 
-/* Takes what only frames items. Returns the byte after that, or TEXT_INPUT_END. */
-static int skip_frame(struct item_reader *reader)
+/* Reads the object that is next, or says what stands in its place. */
+static bool read_item(struct item_reader *reader, struct item_line *item)
 {
 	struct json_scan *scan = &reader->scan;
+	const int c = json_scan_peek(scan);
 
-	for (;;) {
-		int c = json_scan_peek(scan);
-
-		if (c == 0xef && take_byte_order_mark(scan))
-			continue;
-		if (c == '[' && !reader->is_in_array) {
-			reader->is_in_array = true;
-		} else if (c == ']' && (reader->is_in_array || reader->may_be_in_array)) {
-			reader->is_in_array = reader->may_be_in_array = false;
-		} else if (c != ',' && c != 0x1e && c != 0x1a) { /* of jq --seq, and of DOS */
-			return c;
-		}
-		json_scan_take(scan);
-	}
+	if (c == '{')
+		return read_object(reader, item);
+	if (c == '[')
+		return json_scan_fail(scan, "expected one object for each item, not an array: pipe "
+					    "the input through jq -c '.[]'");
+	return json_scan_expected(scan, "JSON like {\"key\": ..., \"value\": ...}");
 }
 
 static void note_start(struct item_reader *reader)
 {
 	reader->member = NULL;
+	for (size_t i = 0; i < ITEM_BACKUP_MEMBERS; i++)
+		reader->backup[i] = ITEM_BACKUP_ABSENT;
 	reader->line = reader->scan.line;
 	reader->place = reader->line == reader->end_line ? reader->place + 1 : 1;
 	if (reader->place == 1)
@@ -766,22 +589,14 @@ enum item_reader_outcome item_reader_next_or_mark(struct item_reader *reader,
 						  struct item_line *item)
 {
 	struct json_scan *scan = &reader->scan;
-	size_t unknown_before = reader->unknown_count;
-	int c = skip_frame(reader);
+	const bool is_skipped = skip_to_object(scan);
 
 	note_start(reader);
-	if (c == '{' && read_object(reader, item))
+	if (is_skipped && json_scan_peek(scan) == TEXT_INPUT_END)
+		return scan->input.error != 0 ? ITEM_READER_UNREADABLE : ITEM_READER_END;
+	if (is_skipped && read_item(reader, item))
 		return is_mark(reader, item) ? ITEM_READER_MARK : ITEM_READER_ITEM;
-	reader->unknown_count = unknown_before; /* the whole item is refused */
-	if (scan->input.error != 0)
-		return ITEM_READER_UNREADABLE;
-	if (c == TEXT_INPUT_END && !reader->is_in_array)
-		return ITEM_READER_END;
-	if (c != '{')
-		json_scan_expected(scan, c == TEXT_INPUT_END
-						 ? "']'"
-						 : "JSON like {\"key\": ..., \"value\": ...}");
-	return ITEM_READER_BAD;
+	return scan->input.error != 0 ? ITEM_READER_UNREADABLE : ITEM_READER_BAD;
 }
 
 enum item_reader_outcome item_reader_next(struct item_reader *reader, struct item_line *item)

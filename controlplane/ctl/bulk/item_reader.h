@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Items from JSON, as the exports print it and as other programs write it: in lines, indented, or as an array. */
+/* Reads items from a sequence of JSON objects in UTF-8, with the members that the help of import lists. */
 #ifndef CONTROLPLANE_CTL_ITEM_READER_H
 #define CONTROLPLANE_CTL_ITEM_READER_H
 
@@ -24,10 +24,7 @@ enum item_backup_member {
 };
 #define ITEM_BACKUP_ABSENT UINT64_MAX
 
-#define ITEM_READER_NAME_SIZE 41u
-#define ITEM_READER_UNKNOWN_MAX 16u
-
-/* A line is taken as it is meant, or as older releases took it and with a note, or refused. Memory is that of one item, however long the line is. */
+/* The reader refuses an object that it does not understand in full. Its memory is that of one item, however long the line is. */
 struct item_reader {
 	/* Of the last item, good or bad: */
 	uint64_t line;       /* where it begins */
@@ -36,21 +33,13 @@ struct item_reader {
 	const char *member;  /* that is wrong; NULL = none is to blame */
 	uint64_t backup[ITEM_BACKUP_MEMBERS];
 
-	/* The first few names of members that are left out, each with its first line. */
-	size_t unknown_count;
-	struct {
-		uint64_t line;
-		char name[ITEM_READER_NAME_SIZE];
-	} unknown[ITEM_READER_UNKNOWN_MAX];
-
 	uint64_t now_ms;
 	uint64_t ttl_at_export_ms; /* of the present item; 0 = not given */
 	uint64_t end_line;         /* of the item before */
-	bool is_in_array;
-	bool may_be_in_array; /* whose beginning was skipped */
 	/* Each byte has its value as a digit of base64 here, or -1. */
 	int8_t base64_values[UINT8_MAX + 1];
-	struct json_scan_text name, key, value, other;
+	struct json_scan_text key, value;
+	struct json_scan_text other; /* the name of a member, or a number in quotation marks */
 	struct json_scan scan;
 };
 

@@ -13,7 +13,6 @@
 
 #define EACH_BYTE(byte) (UINT64_C(0x0101010101010101) * (byte))
 #define ROOM_MIN 256u
-#define DEPTH_MAX 64u
 /* Bytes of the input that a message shows. */
 #define SAMPLE_SIZE 24u
 
@@ -51,61 +50,53 @@ bool json_scan_fail(struct json_scan *scan, const char *format, ...)
 	return false;
 }
 
-/* What it means when this stands where it does not belong. */
+/* Returns the end of a message about input that begins with 'sample' where JSON should stand. */
 static const char *advice_for(const char *sample)
 {
 	static const struct {
 		const char *start;
 		const char *advice;
 	} rows[] = {
-		{ "'", "JSON has double quotation marks; in Python, print with json.dumps()" },
-		{ "\xe2\x80\x9c", "these quotation marks are typographic; JSON has plain ones" },
-		{ "\xe2\x80\x9e", "these quotation marks are typographic; JSON has plain ones" },
-		{ "\"{",
-		  "the line is quoted, as a cell of CSV or by jq without -r; save it as it is" },
-		{ "\x1f\x8b", "the input is compressed; pipe it through zcat" },
-		{ "\x28\xb5\x2f\xfd", "the input is compressed; pipe it through zstdcat" },
-		{ "\xfd\x37zXZ", "the input is compressed; pipe it through xzcat" },
+		{ "\x1f\x8b", ": the input is compressed; pipe it through zcat" },
+		{ "\x28\xb5\x2f\xfd", ": the input is compressed; pipe it through zstdcat" },
+		{ "\xfd\x37zXZ", ": the input is compressed; pipe it through xzcat" },
+		{ "BZh", ": the input is compressed; pipe it through bzcat" },
 		{ "\x89Godwit",
-		  "the input is a snapshot; pipe it through godwitctl snapshot export -" },
-		{ "BZh", "the input is compressed; pipe it through bzcat" },
-		{ "PK\x03\x04", "the input is a ZIP file or a workbook, not JSON" },
-		{ "\xff\xfe", "the input changes to UTF-16 here; save all of it as UTF-8" },
-		{ "\x1b[", "the text has colours; write it without, as with jq -M" },
-		{ "\xc2\xa0", "that is a no-break space" },
-		{ "#", "JSON has no comments" },
-		{ "//", "JSON has no comments" },
+		  ": the input is a snapshot; pipe it through godwitctl snapshot export -" },
 	};
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		if (strncmp(sample, rows[i].start, strlen(rows[i].start)) == 0)
 			return rows[i].advice;
 	}
-	return NULL;
+	if (printable_utf8_size(sample, strlen(sample)) == 0)
+		return ": the input is not UTF-8; convert it with iconv";
+	return (uint8_t)sample[0] > 0x7f ? ": JSON has only ASCII outside its strings" : "";
 }
 
 bool json_scan_expected(struct json_scan *scan, const char *wanted)
 {
-	char sample[SAMPLE_SIZE + 1] = "";
+	char sample[SAMPLE_SIZE + 1] = "", shown[PRINTABLE_ASCII_SIZE(SAMPLE_SIZE)];
 	int c = text_input_peek(&scan->input);
-	const char *advice;
 
 	if (c == TEXT_INPUT_END)
 		return json_scan_fail(scan, "expected %s, but the input ends: it is cut off",
 				      wanted);
+	if (c == '\n' || c == '\r')
+		return json_scan_fail(scan, "expected %s, but the line ends", wanted);
 	if (c == 0)
 		return json_scan_fail(scan,
 				      "expected %s, not a zero byte: the input is damaged, or is "
-				      "neither UTF-8 nor UTF-16",
+				      "not UTF-8; convert UTF-16 with iconv -f UTF-16 -t UTF-8",
 				      wanted);
 	for (size_t i = 0; i < SAMPLE_SIZE && c > 0 && c != '\n' && c != '\r'; i++) {
 		sample[i] = (char)c;
 		json_scan_take(scan);
 		c = text_input_peek(&scan->input);
 	}
-	advice = advice_for(sample);
-	return json_scan_fail(scan, "expected %s, not '%s'%s%s", wanted, sample, advice ? ": " : "",
-			      advice ? advice : "");
+	return json_scan_fail(scan, "expected %s, not '%s'%s", wanted,
+			      printable_ascii(shown, sizeof(shown), sample, strlen(sample)),
+			      advice_for(sample));
 }
 
 /* ---- words ---- */
@@ -171,6 +162,17 @@ static bool read_unit(struct json_scan *scan, uint32_t *unit)
 	return true;
 }
 
+/* JSON escapes a character beyond 16 bits as a pair of surrogates. */
+static bool is_high_surrogate(uint32_t unit)
+{
+	return unit >> 10 == 0xd800 >> 10;
+}
+
+static bool is_low_surrogate(uint32_t unit)
+{
+	return unit >> 10 == 0xdc00 >> 10;
+}
+
 /* After "\u". */
 static bool read_code(struct json_scan *scan, uint32_t *code)
 {
@@ -178,16 +180,28 @@ static bool read_code(struct json_scan *scan, uint32_t *code)
 
 	if (!read_unit(scan, code))
 		return false;
-	if (!text_is_first_half(*code) && !text_is_second_half(*code))
+	if (!is_high_surrogate(*code) && !is_low_surrogate(*code))
 		return true;
-	if (!text_is_first_half(*code) || !take_if(scan, '\\') || !take_if(scan, 'u') ||
-	    !read_unit(scan, &second) || !text_is_second_half(second))
+	if (!is_high_surrogate(*code) || !take_if(scan, '\\') || !take_if(scan, 'u') ||
+	    !read_unit(scan, &second) || !is_low_surrogate(second))
 		return json_scan_fail(scan,
 				      "\\u%04x is half of a character: write bytes that are not "
 				      "text in base64",
 				      *code);
-	*code = text_join_halves(*code, second);
+	*code = 0x10000 + ((*code & 0x3ff) << 10) + (second & 0x3ff);
 	return true;
+}
+
+/* Writes a character, which takes up to 4 bytes, and returns its end. */
+static uint8_t *write_utf8(uint8_t *at, uint32_t code)
+{
+	static const uint8_t leads[] = { 0, 0xc0, 0xe0, 0xf0 };
+	int more = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
+
+	*at++ = (uint8_t)(leads[more] | code >> 6 * more);
+	while (more-- > 0)
+		*at++ = (uint8_t)(0x80 | (code >> 6 * more & 0x3f));
+	return at;
 }
 
 /* After the backslash. */
@@ -206,7 +220,7 @@ static bool read_escape(struct json_scan *scan, struct json_scan_text *text)
 		code = (uint8_t)meanings[found - letters];
 	else if (!read_code(scan, &code))
 		return false;
-	return append(scan, text, bytes, (size_t)(text_utf8_write(bytes, code) - bytes));
+	return append(scan, text, bytes, (size_t)(write_utf8(bytes, code) - bytes));
 }
 
 static bool check_utf8(struct json_scan *scan, const struct json_scan_text *text)
@@ -287,52 +301,5 @@ bool json_scan_text(struct json_scan *scan, struct json_scan_text *text, size_t 
 		if (take_if(scan, '\\') && !read_escape(scan, text))
 			return false;
 	}
-	return true;
-}
-
-/* ---- values that nobody needs ---- */
-
-static bool skip_plain(struct json_scan *scan, struct json_scan_text *text, size_t size_max)
-{
-	char word[JSON_SCAN_WORD_SIZE];
-
-	if (json_scan_peek(scan) == '"')
-		return json_scan_text(scan, text, size_max) &&
-		       (text->size <= size_max ||
-			json_scan_fail(scan, "a text has more than %zu bytes", size_max));
-	json_scan_word(scan, word);
-	return word[0] || json_scan_expected(scan, "a value");
-}
-
-/* It ends with its line at the latest: a bracket that is missing must not swallow the lines behind it. */
-bool json_scan_skip_value(struct json_scan *scan, struct json_scan_text *text, size_t size_max)
-{
-	uint64_t line = 0;
-	char ends[DEPTH_MAX];
-	size_t depth = 0;
-
-	do {
-		int c = json_scan_peek(scan);
-
-		if (depth == 0)
-			line = scan->line;
-		if (scan->line != line) {
-			scan->line = line;
-			return json_scan_fail(scan,
-					      "a member that is left out does not end in its line");
-		}
-		if (c == '{' || c == '[') {
-			if (depth == DEPTH_MAX)
-				return json_scan_fail(scan, "it has more than %u levels",
-						      DEPTH_MAX);
-			ends[depth++] = c == '{' ? '}' : ']';
-			json_scan_take(scan);
-		} else if (depth > 0 && (c == ends[depth - 1] || c == ',' || c == ':')) {
-			depth -= c == ends[depth - 1];
-			json_scan_take(scan);
-		} else if (!skip_plain(scan, text, size_max)) {
-			return false;
-		}
-	} while (depth > 0);
 	return true;
 }

@@ -7,7 +7,7 @@
 
 #include "controlplane/ctl/bulk/text_input.h"
 
-#define JSON_SCAN_PROBLEM_SIZE 256u
+#define JSON_SCAN_PROBLEM_SIZE 320u
 #define JSON_SCAN_WORD_SIZE 64u
 
 struct json_scan {
@@ -57,10 +57,7 @@ bool json_scan_text(struct json_scan *scan, struct json_scan_text *text, size_t 
 /* Reads what stands without quotation marks, such as 1.5 or null, as far as it fits. */
 void json_scan_word(struct json_scan *scan, char word[JSON_SCAN_WORD_SIZE]);
 
-/* Takes a value of any type. Its texts pass through 'text', and have at most 'size_max' bytes each. */
-bool json_scan_skip_value(struct json_scan *scan, struct json_scan_text *text, size_t size_max);
-
-/* These write the problem and return false. The second says what is next in place of 'wanted', and which program writes that. */
+/* These write the problem and return false. The second shows what stands in place of 'wanted'. */
 bool json_scan_fail(struct json_scan *scan, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 bool json_scan_expected(struct json_scan *scan, const char *wanted);

@@ -73,16 +73,6 @@ enum ctl_exit import_run(struct transfer *transfer, struct import_job *job)
 
 static void print_notes(struct ctl *ctl, const struct import_job *job)
 {
-	const struct item_reader *reader = job->reader;
-
-	for (size_t i = 0; i < reader->unknown_count; i++)
-		command_fail(ctl, CTL_OK,
-			     "warning: line %" PRIu64
-			     ": the unknown member \"%s\" is left out, there and later%s; "
-			     "godwitctl help import lists the known ones",
-			     reader->unknown[i].line, reader->unknown[i].name,
-			     i + 1 == ITEM_READER_UNKNOWN_MAX ? ", and further ones are not named"
-							      : "");
 	if (job->writes.keeps_present)
 		command_fail(ctl, CTL_OK,
 			     "%" PRIu64
@@ -162,7 +152,7 @@ static enum ctl_exit run_import(struct ctl *ctl, int argc, char **argv)
 const struct command commands_import[] = {
 	{ "import", "[--keep] [--from-line N] [--from URL] [--check] [--prefix PREFIX]",
 	  "store the lines of an export, or copy from Valkey or memcached",
-	  "Each item on standard input is a JSON object with these members:\n"
+	  "Standard input is UTF-8, and has a JSON object with these members for each item:\n"
 	  "  key, or key_base64      1 to 250 bytes\n"
 	  "  value, or value_base64  up to storage.value_size_max bytes\n"
 	  "  packed_hash, or packed_hash_base64   a Redis hash, instead of a value\n"
@@ -171,6 +161,7 @@ const struct command commands_import[] = {
 	  "  ttl_at_export_ms        optional: if ttl_ms differs from it, expires_at_ms is "
 	  "ignored\n"
 	  "  flags                   optional: client flags, 0 to 4294967295\n"
+	  "A member that is null counts as absent, and any other member is an error.\n"
 	  "Of lines with the same key the last one counts. One that has expired deletes its key.\n"
 	  "With --keep, no item that the cluster has is replaced or deleted, and any one of the "
 	  "lines with the same key counts.\n"

@@ -49,7 +49,6 @@ struct item_reader *restore_sections_read(const struct restore_sections *section
 	return reader;
 }
 
-/* A backup that another program has converted to UTF-16 or to an array stays in one section. */
 void restore_sections_note(struct restore_sections *sections, const struct item_reader *reader,
 			   const struct backup *backup)
 {
@@ -57,8 +56,7 @@ void restore_sections_note(struct restore_sections *sections, const struct item_
 	const off_t offset = input->offset - (input->end - input->at);
 
 	if (sections->size > 0 && sections->count < RESTORE_SECTIONS_MAX &&
-	    offset - sections->starts[sections->count - 1].offset >= sections->size &&
-	    input->encoding == TEXT_UTF8 && !reader->is_in_array)
+	    offset - sections->starts[sections->count - 1].offset >= sections->size)
 		sections->starts[sections->count++] =
 			(struct section_start){ offset, reader->scan.line, *backup };
 }

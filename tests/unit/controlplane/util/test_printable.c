@@ -71,6 +71,16 @@ static void a_line_is_one_line(void)
 	text = NULL;
 }
 
+static void only_ascii_is_copied_as_it_is_and_no_escape_is_cut(void)
+{
+	char shown[PRINTABLE_ASCII_SIZE(5)];
+
+	CU_ASSERT_STRING_EQUAL(printable_ascii(shown, sizeof(shown), "a\u00a0\0~", 5),
+			       "a\\xc2\\xa0\\x00~");
+	CU_ASSERT_STRING_EQUAL(printable_ascii(shown, 8, "\u00a0", 2), "\\xc2");
+	CU_ASSERT_STRING_EQUAL(printable_ascii(shown, sizeof(shown), "", 0), "");
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -78,6 +88,7 @@ int main(void)
 		UNIT_TEST(other_characters_stay),
 		UNIT_TEST(what_is_no_utf8_is_escaped),
 		UNIT_TEST(a_line_is_one_line),
+		UNIT_TEST(only_ascii_is_copied_as_it_is_and_no_escape_is_cut),
 		{ NULL, NULL },
 	};
 

@@ -83,7 +83,7 @@ static void every_cut_is_noticed(void)
 		CU_ASSERT_FALSE(read_all(WHOLE, size, size < strlen(BEGIN) ? "" : "lacks its end"));
 }
 
-/* A few flips change only the spelling, such as the case of a member's name. */
+/* A flip may change only the spelling, so read_all() judges the items and not the outcome. */
 static void no_flipped_bit_changes_an_item(void)
 {
 	for (size_t bit = 0; bit < 8 * strlen(WHOLE); bit++) {
@@ -104,6 +104,8 @@ static void other_lines_are_refused_with_the_cause(void)
 		{ WHOLE WHOLE, "follows the last line" },
 		{ FIRST SECOND THIRD END, "godwitctl import" },
 		{ "{\"godwit_backup\":2,\"more\":[]}\n", "newer format" },
+		{ BEGIN "{\"more\":1}\n" FIRST, "damaged at line 2" },
+		{ "\xff\xfe{", "iconv" },
 		{ "", "empty" },
 	};
 
