@@ -47,7 +47,7 @@ static const char *doubt_line(const struct secret_line *line)
 	if (*password == '$' && password < last &&
 	    (password[1] == '{' || memchr(password + 1, '$', (size_t)(last - password))))
 		return "a variable or a hash is taken as the password itself: write the password";
-	return text_file_is_pasted(line->text, line->size) ? TEXT_FILE_PASTED : NULL;
+	return NULL;
 }
 
 static int read_lines(struct users *users, const struct secret_file *file, const char *path,
@@ -57,6 +57,11 @@ static int read_lines(struct users *users, const struct secret_file *file, const
 	uint32_t count = 0;
 
 	while (secret_line_next(&line, file->text, file->size)) {
+		if (text_file_is_pasted(line.text, line.size)) {
+			snprintf(error, error_size, "%.200s:%u: " TEXT_FILE_PASTED, path,
+				 line.number);
+			return -EINVAL;
+		}
 		if (count++ < MEMCACHED_USERS_MAX && add_user(users, &line)) {
 			if (doubt_line(&line))
 				log_warning(log, "memcached", doubt_line(&line), "at=\"%.200s:%u\"",

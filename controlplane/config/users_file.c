@@ -176,12 +176,13 @@ const char *users_file_parse(struct users *users, const char *text, size_t size,
 	const uint32_t count = users->count;
 
 	while (secret_line_next(&line, text, size)) {
-		const char *problem = add_line(users, (struct word){ line.text, line.size });
+		const struct word whole = { line.text, line.size };
+		const bool is_pasted = text_file_is_pasted(line.text, line.size);
+		const char *problem = is_pasted ? TEXT_FILE_PASTED : add_line(users, whole);
 
 		*line_number = line.number;
 		if (problem)
-			return text_file_is_pasted(line.text, line.size) ? TEXT_FILE_PASTED
-									 : problem;
+			return problem;
 	}
 	*line_number = 0;
 	if (users->count == count)
@@ -206,18 +207,8 @@ void users_file_add_guests(struct users *users, enum option_guests guests, const
 		(void)add_line(users, (struct word){ line, sizeof(line) - 1 });
 }
 
-/* A prefix may have any bytes, so such a line is valid, but probably gives other keys than were meant. */
-static void warn_of_pasted(const struct secret_file *file, const char *path, const struct log *log)
-{
-	for (struct secret_line line = { 0 }; secret_line_next(&line, file->text, file->size);) {
-		if (text_file_is_pasted(line.text, line.size))
-			log_warning(log, "config", TEXT_FILE_PASTED, "at=\"%.200s:%u\"", path,
-				    line.number);
-	}
-}
-
 int users_file_read(struct users *users, const char *path, enum option_guests guests,
-		    uint32_t ms_max, const struct log *log, char *error, size_t error_size)
+		    uint32_t ms_max, char *error, size_t error_size)
 {
 	struct secret_file file;
 	int result = secret_file_read(&file, path, ms_max);
@@ -234,8 +225,6 @@ int users_file_read(struct users *users, const char *path, enum option_guests gu
 		snprintf(error, error_size, "users.file: %.200s: %s", path, problem);
 	else
 		users_file_add_guests(users, guests, file.text, file.size);
-	if (result == 0 && !problem)
-		warn_of_pasted(&file, path, log);
 	secret_file_forget(&file);
 	return problem ? -EINVAL : result;
 }

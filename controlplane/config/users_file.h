@@ -4,7 +4,6 @@
 #define CONTROLPLANE_CONFIG_USERS_FILE_H
 
 #include "controlplane/config/options.h"
-#include "controlplane/util/log.h"
 #include "controlplane/util/secret_file.h"
 #include "dataplane/access/access_users.h"
 
@@ -34,6 +33,6 @@ void users_file_add_guests(struct users *users, enum option_guests guests, const
 
 /* Does the same for the file at 'path', which may take 'ms_max'. 0, or -errno after writing what is wrong into 'error'. */
 int users_file_read(struct users *users, const char *path, enum option_guests guests,
-		    uint32_t ms_max, const struct log *log, char *error, size_t error_size);
+		    uint32_t ms_max, char *error, size_t error_size);
 
 #endif

@@ -96,7 +96,7 @@ static int read_users(struct secrets_reload *reload, uint32_t ms_max, char *erro
 					      reload->log, error, CLUSTER_ERROR_SIZE);
 	if (result == 0 && options->users_file[0])
 		result = users_file_read(users, options->users_file, options_guests(options),
-					 ms_max, reload->log, error, CLUSTER_ERROR_SIZE);
+					 ms_max, error, CLUSTER_ERROR_SIZE);
 	if (result == 0)
 		result = give_to_data_port(reload, users);
 	if (result == 0)

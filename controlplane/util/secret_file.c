@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reading secrets: encodings, lines, what stands around them. */
+/* Reads files with secrets, and finds their lines and tokens. No message quotes a file. */
 #include "controlplane/util/secret_file.h"
 
 #include <errno.h>
@@ -12,37 +12,29 @@
 
 /* ---- text ---- */
 
-/* UTF-16 is what some editors and shells of Windows write. Secrets are ASCII, so each second byte is a zero. */
-static bool narrow(struct secret_file *file, size_t high)
-{
-	size_t size = 0;
-
-	for (size_t i = 2; i + 1 < file->size; i += 2) {
-		if (file->text[i + high] != '\0' || (unsigned char)file->text[i + 1 - high] >= 0x80)
-			return false;
-		file->text[size++] = file->text[i + 1 - high];
-	}
-	file->size = size;
-	return true;
-}
-
-static bool make_plain(struct secret_file *file)
-{
-	if (file->size >= 2 && memcmp(file->text, "\xff\xfe", 2) == 0)
-		return narrow(file, 1);
-	if (file->size >= 2 && memcmp(file->text, "\xfe\xff", 2) == 0)
-		return narrow(file, 0);
-	if (file->size >= 3 && memcmp(file->text, "\xef\xbb\xbf", 3) == 0) {
-		file->size -= 3;
-		memmove(file->text, file->text + 3, file->size);
-	}
-	return !memchr(file->text, '\0', file->size);
-}
-
 static int fail(struct secret_file *file, int result, const char *problem)
 {
 	snprintf(file->problem, sizeof(file->problem), "%s", problem);
 	return result;
+}
+
+static int fail_at(struct secret_file *file, uint32_t line, const char *problem)
+{
+	snprintf(file->problem, sizeof(file->problem), "line %u: %s", line, problem);
+	return -EINVAL;
+}
+
+static int take_text(struct secret_file *file, size_t size)
+{
+	const size_t mark_size = text_file_mark_size(file->text, size);
+	uint32_t line;
+	const char *problem = text_file_check(file->text, size, &line);
+
+	if (problem)
+		return fail_at(file, line, problem);
+	file->size = size - mark_size;
+	memmove(file->text, file->text + mark_size, file->size);
+	return 0;
 }
 
 int secret_file_read(struct secret_file *file, const char *path, uint32_t ms_max)
@@ -59,12 +51,8 @@ int secret_file_read(struct secret_file *file, const char *path, uint32_t ms_max
 		return fail(file, -EFBIG, "it has more than 16 KiB: is it the right file?");
 	if (size < 0)
 		return fail(file, (int)size, strerror((int)-size));
-	file->size = (size_t)size;
 	file->is_open_to_all = S_ISREG(about.st_mode) && (about.st_mode & S_IRWXO) != 0;
-	if (!make_plain(file))
-		return fail(file, -EINVAL, "it is not a text file: save it as UTF-8");
-	text_file_mend_line_ends(file->text, file->size);
-	return 0;
+	return take_text(file, (size_t)size);
 }
 
 void secret_file_forget(struct secret_file *file)
@@ -137,10 +125,10 @@ static bool copy_token(struct secret_token *token, const char *text, size_t size
 
 bool secret_token_set(struct secret_token *token, const char *text, size_t size)
 {
-	if (size >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) {
-		text += 3;
-		size -= 3;
-	}
+	const size_t mark_size = text_file_mark_size(text, size);
+
+	text += mark_size;
+	size -= mark_size;
 	trim(&text, &size);
 	return copy_token(token, text, size);
 }
@@ -162,6 +150,8 @@ int secret_token_find(struct secret_token *token, struct secret_file *file, bool
 	*more = false;
 	if (!find_line(&line, file))
 		return fail(file, -EINVAL, "it is empty, or has only comments");
+	if (text_file_is_pasted(line.text, line.size))
+		return fail_at(file, line.number, TEXT_FILE_PASTED);
 	if (!copy_token(token, line.text, line.size))
 		return fail(file, -EINVAL, "its token is longer than 4096 characters");
 	*more = secret_line_next(&line, file->text, file->size);

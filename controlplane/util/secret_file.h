@@ -23,7 +23,7 @@ struct secret_file {
 	char text[SECRET_FILE_SIZE_MAX];
 };
 
-/* 0, or -errno and '->problem'. */
+/* 0, or -errno and '->problem'. A file that fails text_file_check() gives -EINVAL. */
 int secret_file_read(struct secret_file *file, const char *path, uint32_t ms_max);
 
 /* Overwrites what was read. */

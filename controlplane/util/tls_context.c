@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "controlplane/util/text_file.h"
 #include "controlplane/util/timed_read.h"
 #include "dataplane/wire/wire_node_address.h"
 
@@ -100,7 +101,8 @@ static int use_file(SSL_CTX *context, const struct tls_file *file, use_fn *use, 
 	char *bytes = malloc(TLS_FILE_SIZE_MAX);
 	ssize_t size =
 		bytes ? timed_read(file->path, bytes, TLS_FILE_SIZE_MAX, ms_max, &about) : -ENOMEM;
-	const char *problem;
+	const char *problem, *cause;
+	uint32_t line;
 	BIO *text;
 
 	if (size < 0) {
@@ -113,9 +115,13 @@ static int use_file(SSL_CTX *context, const struct tls_file *file, use_fn *use, 
 	problem = text ? use(context, text) : "out of memory";
 	BIO_free(text);
 	ERR_clear_error();
+	cause = problem ? text_file_check(bytes, (size_t)size, &line) : nullptr;
 	explicit_bzero(bytes, (size_t)size);
 	free(bytes);
-	if (problem)
+	if (cause)
+		snprintf(error, error_size, "%s: %.200s: %s; line %u: %s", file->option, file->path,
+			 problem, line, cause);
+	else if (problem)
 		snprintf(error, error_size, "%s: %.200s: %s", file->option, file->path, problem);
 	return problem ? -EINVAL : 0;
 }

@@ -242,11 +242,11 @@ test_the_file_of_init_can_be_edited() {
 	sed -i 's/workers: .*/workers: 2/; s/order: key/order: connection/; s/address: auto/address: lo/; /cluster_tls_listen/d' "$WORK/new/godwitd.yaml"
 	printf '  listen: 11211\n' >>"$WORK/new/godwitd.yaml"
 	expect_match "a pasted prefix" "$("$GODWITCTL" user add "$WORK/new/users" web write $'a:\xc2\xa0b:' 2>&1)" 'no-break space'
+	expect_equal "lines of that user" "$(grep -c '^web ' "$WORK/new/users")" 0
 	sed -i "s,/etc/godwit,$WORK/new,; s,/var/lib/godwit,$WORK,; s/memory: 1G/memory: 128M/" "$WORK/new/godwitd.yaml"
 	NODE_DEFAULTS=()
 	node_start a --config "$WORK/new/godwitd.yaml" --set node.name=a
 	expect_match "options" "$(options_of "$WORK/new")" 'workers: 2.*memory: 128M.*:11211.*order: connection'
-	expect_match "log" "$(cat "$(node_log a)")" 'no-break space.*users:5'
 }
 
 test_a_silent_name_server_does_not_hold_up_a_node() {

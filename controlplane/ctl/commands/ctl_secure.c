@@ -10,7 +10,6 @@
 #include "controlplane/ctl/setup/first_options.h"
 #include "controlplane/ctl/setup/secure_files.h"
 #include "controlplane/util/printable.h"
-#include "controlplane/util/text_file.h"
 #include "dataplane/access/access_users.h"
 
 #define HOST_SIZE_MAX 253u
@@ -301,8 +300,6 @@ static enum ctl_exit run_add(struct ctl *ctl, int argc, char **argv)
 	line = make_line(argc, argv, secret.proof, name, has_all_keys);
 	code = line ? secure_files_add_user(ctl, argv[1], line)
 		    : command_fail(ctl, CTL_ERROR, "out of memory");
-	if (code == CTL_OK && line && text_file_is_pasted(line, strlen(line)))
-		command_fail(ctl, code, "warning: the user is added, but " TEXT_FILE_PASTED);
 	free(line);
 	if (code == CTL_OK && !has_certificate)
 		fprintf(ctl->out, "%s\n", secret.text);

@@ -168,8 +168,7 @@ static uint32_t check_users(const struct check *check)
 	if (users && file[0] && can_be_read_twice(file))
 		mistakes += judge_file(check,
 				       users_file_read(users, file, OPTION_GUESTS_OFF,
-						       SECRET_FILE_START_MS, check->log, error,
-						       sizeof(error)),
+						       SECRET_FILE_START_MS, error, sizeof(error)),
 				       "users.file", error);
 	users_destroy(users);
 	return mistakes;

@@ -48,6 +48,8 @@ static void reads_names_and_passwords(void)
 	CU_ASSERT_EQUAL_FATAL(users->count, 2);
 	CU_ASSERT(gets_in("ann secret") && gets_in("bob with: colon and blank"));
 	CU_ASSERT(!gets_in("ann secre") && !gets_in("bob secret") && !gets_in("default secret"));
+	CU_ASSERT(read_text("\ufeffann:gr\u00fc\u00df\r\n", error) &&
+		  gets_in("ann gr\u00fc\u00df"));
 }
 
 static void warns_of_lines_that_were_meant_otherwise(void)
@@ -86,6 +88,10 @@ static void says_what_is_wrong(void)
 		CU_ASSERT_PTR_NOT_NULL(strstr(error, i < 3 ? ":1: expected NAME:PASSWORD"
 							   : ":2: expected NAME:PASSWORD"));
 	}
+	CU_ASSERT_FALSE(read_text("a:b\nann:secret\u200b\n", error));
+	CU_ASSERT(strstr(error, ":2: the line has a no-break space") && !strstr(error, "secret"));
+	CU_ASSERT_FALSE(read_text("ann:secret\rbob:secret\r", error));
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "line 1: the line has a CR without an LF"));
 	CU_ASSERT_FALSE(read_text("", error));
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "expected a line NAME:PASSWORD"));
 	CU_ASSERT_NOT_EQUAL(

@@ -34,6 +34,7 @@ static bool may(const struct user *user, enum user_right right, const char *key)
 static void lines_become_users(void)
 {
 	const struct user *ann;
+	const char *problem;
 
 	CU_ASSERT_PTR_NULL_FATAL(
 		parse("# all\r\nann\twrite" SECRET "a: b%20%2a\r\n\nbob read certificate\n"));
@@ -44,7 +45,13 @@ static void lines_become_users(void)
 		  !may(ann, USER_ADMIN, "a:"));
 	CU_ASSERT(!may(&users->items[1], USER_READ, "a:") &&
 		  !user_may_use_all_keys(ann, USER_READ));
-	CU_ASSERT_PTR_NOT_NULL(strstr(parse("bob\u00a0read certificate"), "no-break space"));
+	problem = parse("bob read certificate a:\u00a0b:");
+	CU_ASSERT(problem && strstr(problem, "no-break space"));
+	problem = parse("bob\u00a0read certificate");
+	CU_ASSERT(problem && strstr(problem, "no-break space"));
+	CU_ASSERT_PTR_NULL_FATAL(parse("# Bob\u2019s\nbob read certificate \u00fc: %C2%A0"));
+	CU_ASSERT(may(users->items, USER_READ, "\u00fc:1") &&
+		  may(users->items, USER_READ, "\u00a0"));
 }
 
 static void each_byte_of_a_prefix_counts(void)

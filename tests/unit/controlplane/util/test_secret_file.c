@@ -52,7 +52,9 @@ static void a_token_is_found_whatever_stands_around_it(void)
 		"\"" TOKEN "\"\n",
 		"'" TOKEN "'",
 		"\xef\xbb\xbf" TOKEN "\n",
-		"# a comment\r" TOKEN "\ranother line\r",
+		TOKEN "\r",
+		TOKEN "\r\r\n",
+		"# Ann\u2019s token\n" TOKEN,
 		TOKEN "\nanother line\n",
 	};
 
@@ -60,17 +62,37 @@ static void a_token_is_found_whatever_stands_around_it(void)
 		CU_ASSERT_STRING_EQUAL(token_in(files[i], strlen(files[i])), TOKEN);
 }
 
-static void utf_16_is_read_too(void)
+static void other_text_is_refused_with_its_line(void)
 {
-	static const char little[] = "\xff\xfet\0o\0k\0e\0n\0\r\0\n";
-	static const char big[] = "\xfe\xff\0t\0o\0k\0e\0n\0\n";
-	static const char no_mark[] = "t\0o\0k\0e\0n";
-	static const char no_ascii[] = "\xff\xfet\0\x20\x20";
+#define BYTES(text) (const char *)(text), sizeof(text) - sizeof((text)[0])
+	static const struct {
+		const char *bytes;
+		size_t size;
+		const char *problem;
+	} rows[] = {
+		{ BYTES(u"\ufeff" TOKEN "\r\n"), "line 1: the line is not text in UTF-8" },
+		{ BYTES(u"" TOKEN), "line 1: the line is not text in UTF-8" },
+		{ BYTES("\n" TOKEN "\xfc\n"), "line 2: the line is not text in UTF-8" },
+		{ BYTES("\r\n# a comment\r" TOKEN "\r"),
+		  "line 2: the line has a CR without an LF" },
+		{ BYTES("\x1b[32m" TOKEN), "line 1: the line has a control character" },
+		{ BYTES("\n\n" TOKEN "\u00a0\n"), "line 3: the line has a no-break space" },
+		{ BYTES("\u2019" TOKEN "\u2019"), "line 1: the line has a no-break space" },
+		{ BYTES("\ufeff\ufeff" TOKEN), "line 1: the line has a no-break space" },
+	};
+	static struct secret_token token;
+	static struct secret_file file;
+	bool more;
 
-	CU_ASSERT_STRING_EQUAL(token_in(little, sizeof(little)), "token");
-	CU_ASSERT_STRING_EQUAL(token_in(big, sizeof(big) - 1), "token");
-	CU_ASSERT_STRING_EQUAL(token_in(no_mark, sizeof(no_mark)), "");
-	CU_ASSERT_STRING_EQUAL(token_in(no_ascii, sizeof(no_ascii) - 1), "");
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		write_file(rows[i].bytes, rows[i].size);
+		CU_ASSERT(secret_file_read(&file, path, 5000) == -EINVAL ||
+			  secret_token_find(&token, &file, &more) == -EINVAL);
+		CU_ASSERT_PTR_EQUAL(strstr(file.problem, rows[i].problem), file.problem);
+		CU_ASSERT_PTR_NULL(strstr(file.problem, TOKEN));
+	}
+	CU_ASSERT_STRING_EQUAL(token_in(BYTES("gr\u00fc\u00df\u2013\u20ac")),
+			       "gr\u00fc\u00df\u2013\u20ac");
 }
 
 static void a_token_may_begin_with_a_number_sign(void)
@@ -171,7 +193,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_token_is_found_whatever_stands_around_it),
-		UNIT_TEST(utf_16_is_read_too),
+		UNIT_TEST(other_text_is_refused_with_its_line),
 		UNIT_TEST(a_token_may_begin_with_a_number_sign),
 		UNIT_TEST(a_long_token_is_whole_or_refused),
 		UNIT_TEST(a_shown_token_is_read_like_one_in_a_file),

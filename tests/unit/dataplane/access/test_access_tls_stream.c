@@ -235,6 +235,12 @@ static void unusable_files_are_named(void)
 	fclose(chain);
 	CU_ASSERT(load(tls_fixture_files(&fixture, PEM_STRANGER)) == -EINVAL &&
 		  strstr(fixture.error, "whole certificates"));
+	chain = fopen(fixture.paths[PEM_STRANGER], "w");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(chain);
+	fwrite(u"\ufeff-----BEGIN", 2, 11, chain);
+	fclose(chain);
+	CU_ASSERT(load(tls_fixture_files(&fixture, PEM_STRANGER)) == -EINVAL &&
+		  strstr(fixture.error, "line 1: the line is not text in UTF-8"));
 }
 
 int main(void)
