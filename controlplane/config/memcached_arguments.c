@@ -274,6 +274,9 @@ static void take(struct translation *t, const struct argument *argument, const c
 
 	if (argument->has_value && strlen(value) >= LIST_SIZE)
 		refuse(t, word, "its value is too long");
+	else if (argument->has_value && text_file_is_pasted(value, strlen(value)))
+		refuse(t, value,
+		       TEXT_FILE_PASTED); /* an ignored value could hide further arguments */
 	else if (argument->take)
 		argument->take(t, value);
 	else if (argument->key)
@@ -357,8 +360,6 @@ static void read_line(struct translation *t, char *line)
 	int count = 1;
 
 	line[strcspn(line, "#")] = '\0';
-	if (text_file_is_pasted(line, strlen(line)))
-		tell(t, "warning", "", TEXT_FILE_PASTED);
 	for (word = strtok_r(line, " \t\r\n", &rest); word && count <= LINE_WORDS_MAX;
 	     word = strtok_r(NULL, " \t\r\n", &rest))
 		words[count++] = unquote(word);
@@ -372,29 +373,32 @@ static void read_line(struct translation *t, char *line)
 		read_words(t, count, words);
 }
 
+static void read_lines(struct translation *t, char *text)
+{
+	for (char *line; (line = strsep(&text, "\n")) && (text || *line);) {
+		if (++t->origin.line > LINES_MAX || strlen(line) >= LINE_SIZE) {
+			refuse(t, "the line or the file is too long", "is it the right file?");
+			return;
+		}
+		read_line(t, line);
+	}
+}
+
 static void read_file(struct translation *t, const char *path)
 {
 	FILE *file = pipe_copy_fopen(path);
 	char *text = file ? calloc(1, READ_SIZE + 1) : NULL;
 	const size_t size = text ? fread(text, 1, READ_SIZE, file) : 0;
+	uint32_t line;
+	const char *problem = text_file_check(text, size, &line);
 
-	t->origin = (struct option_origin){ path, 0 };
+	t->origin = (struct option_origin){ path, problem ? line : 0 };
 	if (!text || ferror(file))
 		refuse(t, "cannot read the file", strerror(errno));
-	text_file_mend_line_ends(text, size);
-	for (size_t at = 0, length; at < size; at += length + 1) {
-		char *line = text + at, *end = memchr(line, '\n', size - at);
-
-		length = end ? (size_t)(end - line) : size - at;
-		line[length] = '\0';
-		if (++t->origin.line > LINES_MAX || length >= LINE_SIZE ||
-		    (end && strlen(line) < length)) {
-			refuse(t, "the line or the file is too long, or no text",
-			       "is it the right file?");
-			break;
-		}
-		read_line(t, line);
-	}
+	else if (problem)
+		refuse(t, "cannot read the file", problem);
+	else
+		read_lines(t, text + text_file_mark_size(text, size));
 	free(text);
 	if (file)
 		fclose(file);

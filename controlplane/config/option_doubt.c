@@ -5,8 +5,6 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "controlplane/util/text_file.h"
-
 #define DIGITS "0123456789"
 
 static bool is_one_of(const char *text, const char *const *words)
@@ -42,9 +40,6 @@ static const char *doubt_any_text(const char *text, enum option_form form)
 		return NULL;
 	if (strchr(text, '$') || strstr(text, "{{") || strncmp(text, "~/", 2) == 0)
 		return "godwitd does not replace variables or '~': write what they stand for";
-	if (text_file_is_pasted(text, size))
-		return "an invisible character or a typographic quotation mark is part of it: type "
-		       "it anew";
 	if (text[0] == ' ' || text[size - 1] == ' ')
 		return "the blank at its beginning or end is part of it: remove it";
 	if (size >= 2 && strchr("\"'", text[0]) && text[size - 1] == text[0])

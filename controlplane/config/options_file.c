@@ -137,8 +137,15 @@ static void read_pair(struct reading *reading, const char *section, const yaml_n
 		reading->mistakes++;
 	} else if (value->type == YAML_MAPPING_NODE) {
 		read_section(reading, key, value);
-	} else if (value->type != YAML_SCALAR_NODE || *scalar_text(value)) {
+	} else if (value->type != YAML_SCALAR_NODE) {
 		mistake(reading, line_of(name), key, "is a section: expected keys under it");
+	} else if (*scalar_text(value)) {
+		char shown[KEY_SIZE];
+
+		mistake(reading, line_of(value), key,
+			"is a section: expected keys under it, not '%s'",
+			printable_ascii(shown, sizeof(shown), scalar_text(value),
+					value->data.scalar.length));
 	}
 }
 
@@ -173,6 +180,32 @@ static size_t line_at(const yaml_parser_t *parser, size_t offset)
 	return line;
 }
 
+/* YAML takes a no-break space for a letter, and often stumbles only in the next line. So this shows
+ * the last characters outside ASCII up to line 'last', except in comments. It shows no more of their
+ * line, because the file may be one with secrets that was named by mistake.
+ */
+static void show_non_ascii(struct reading *reading, const yaml_parser_t *parser, size_t last)
+{
+	const unsigned char *at = parser->input.string.start, *found = nullptr;
+	char shown[PRINTABLE_ASCII_SIZE(3)];
+	size_t line = 1, found_line = 0, size = 0;
+	bool is_comment = false;
+
+	at += text_file_mark_size((const char *)at, (size_t)(parser->input.string.end - at));
+	for (; at < parser->input.string.end && line <= last; line += *at++ == '\n') {
+		is_comment = *at == '#' || (is_comment && *at != '\n');
+		if (is_comment || *at <= 0x7f)
+			continue;
+		size = found && at == found + size ? size + 1 : 1;
+		found = at + 1 - size;
+		found_line = line;
+	}
+	if (found && parser->encoding == YAML_UTF8_ENCODING)
+		mistake(reading, found_line, "",
+			"the cause may be '%s' in this line: " OPTIONS_ESCAPES,
+			printable_ascii(shown, sizeof(shown), found, size));
+}
+
 /* What YAML's library says of two frequent mistakes helps nobody. */
 static void report_syntax(struct reading *reading, const yaml_parser_t *parser)
 {
@@ -190,6 +223,8 @@ static void report_syntax(struct reading *reading, const yaml_parser_t *parser)
 	else
 		mistake(reading, mark->line + 1, "", "not valid YAML: %s",
 			parser->problem ? parser->problem : "out of memory");
+	if (parser->error != YAML_READER_ERROR)
+		show_non_ascii(reading, parser, mark->line + 1);
 }
 
 /* Loads the next document; false at the end of the file or after a mistake was reported. */
@@ -251,20 +286,6 @@ static void read_text(struct reading *reading, const unsigned char *text, size_t
 	yaml_parser_delete(&parser);
 }
 
-/* YAML takes a no-break space for a letter, so its own message may name another line and cause. */
-static void report_pasted(struct reading *reading, char *text, size_t size)
-{
-	text_file_mend_line_ends(text, size);
-	if (strncmp(text, "\ufeff", 3) == 0)
-		text += 3;
-	for (size_t number = 1; text; number++) {
-		const char *line = strsep(&text, "\n");
-
-		if (text_file_is_pasted(line, strcspn(line, "#")))
-			mistake(reading, number, "", TEXT_FILE_PASTED);
-	}
-}
-
 static void read_file(struct reading *reading, FILE *file)
 {
 	unsigned char *text = calloc(1, FILE_SIZE_MAX + 1);
@@ -279,8 +300,6 @@ static void read_file(struct reading *reading, FILE *file)
 			FILE_SIZE_MAX >> 10);
 	else if (!is_too_deep(reading, text, size))
 		read_text(reading, text, size);
-	if (text && size <= FILE_SIZE_MAX && reading->mistakes > 0)
-		report_pasted(reading, (char *)text, size);
 	free(text);
 }
 

@@ -71,13 +71,4 @@ static inline bool text_file_is_pasted(const char *text, size_t size)
 	return false;
 }
 
-/* Replaces each CR that ends a line without an LF by an LF. */
-static inline void text_file_mend_line_ends(char *text, size_t size)
-{
-	for (size_t i = 0; i < size; i++) {
-		if (text[i] == '\r' && (i + 1 == size || text[i + 1] != '\n'))
-			text[i] = '\n';
-	}
-}
-
 #endif

@@ -3,6 +3,7 @@
 #include "controlplane/config/command_line.h"
 #include "controlplane/config/options_machine.h"
 #include "controlplane/daemon/host/dataplane_options.h"
+#include "controlplane/util/text_file.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_machine.h"
 
@@ -328,7 +329,7 @@ static void memcacheds_arguments_stand_between_file_and_pairs(void)
 static void debians_file_is_read(void)
 {
 	static const char text[] =
-		"# comment\r-d\nlogfile /var/log/memcached.log\n\n -m 96 # more\n"
+		"\ufeff# comment\r\n-d\nlogfile /var/log/memcached.log\n\n -m 96 # more\n"
 		"-p \"11212\"\r\n-u memcache\n-l 127.0.0.1\n-l 2001:db8::1\n-P /run/pid";
 	static const char *const notes[] = { ":2: -d is ignored", ":3: logfile is ignored",
 					     ":7: -u is ignored", ":9: 2001:db8::1 is ignored",
@@ -393,8 +394,10 @@ static void what_has_no_equal_is_named(void)
 		"--memcached", "-l", "0.0.0.0");
 	REFUSED("/none: cannot read the file: No such file or directory\n", "--memcached-config",
 		"/none");
-	REFUSED("/dev/zero:1: the line or the file is too long, or no text: is it the right "
-		"file?\n",
+	REFUSED("--memcached: nobody\\xc2\\xa0-F: " TEXT_FILE_PASTED "\n", "--memcached", "-u",
+		"nobody\u00a0-F");
+	REFUSED("/dev/zero:1: cannot read the file: the line is not text in UTF-8: save the file as "
+		"UTF-8, or convert it with iconv\n",
 		"--memcached-config", "/dev/zero");
 }
 

@@ -49,7 +49,6 @@ static void a_doubtful_value_keeps_its_meaning_and_gets_a_warning(void)
 		{ "cluster.zone: None", "taken as a name", "value=\"None\"" },
 		{ "cluster.zone: 'east '", "the blank", "value=\"east \"" },
 		{ "cluster.name: '\"shop\"'", "quotation marks", "shop" },
-		{ "cluster.zone: east\u00a0", "an invisible character", "key=cluster.zone" },
 		{ "cluster.name: !env NAME", "ignores tags", "value=\"NAME\"" },
 		{ "node.name: auto", "taken as a name", "value=\"auto\"" },
 		{ "tcp.connections: 10.000", "decimal point", "value=\"10\"" },
@@ -104,7 +103,7 @@ static void a_control_character_is_named_and_not_printed(void)
 	struct options options;
 	char *said = load("node.name: \"a\\e[2J\"\n\"no\\ade\": 1\n", &options, -1);
 
-	CU_ASSERT_PTR_NOT_NULL(strstr(said, "not 'a\\x1b[2J': it has a control character\n"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, "not 'a\\x1b[2J': " OPTIONS_ESCAPES "\n"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "no\\x07de: unknown key"));
 	free(said);
 }

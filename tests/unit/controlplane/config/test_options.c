@@ -2,7 +2,6 @@
 /* Options: defaults, files, command line, relations; each mistake names where, key, expected. */
 #include "controlplane/config/options.h"
 #include "storage/shard.h"
-#include "controlplane/util/text_file.h"
 #include "tests/unit/unit.h"
 
 #include <stdlib.h>
@@ -410,8 +409,9 @@ static void values_of_the_wrong_type_or_range_are_refused(void)
 
 static void shapes_that_do_not_fit_are_refused(void)
 {
-	refused("data: tap\n", "f:1: data: is a section: expected keys under it\n");
-	refused("data:\n  port: tap\n", "f:2: data.port: is a section: expected keys under it\n");
+	refused("data: tap\n", "f:1: data: is a section: expected keys under it, not 'tap'\n");
+	refused("data:\n  port: tap\n",
+		"f:2: data.port: is a section: expected keys under it, not 'tap'\n");
 	refused("- a\n- b\n", "f:1: expected sections such as 'data:'\n");
 	refused("hello\n", "f:1: expected sections such as 'data:'\n");
 	refused("data:\n  workers: {a: 1}\n",
@@ -427,13 +427,40 @@ static void broken_yaml_names_the_line(void)
 {
 	refused("data:\n  workers: 1\n bad\n", "f:3: not valid YAML: did not find expected key\n");
 	refused("data: {workers: 1\n", "f:2: not valid YAML: did not find expected ',' or '}'\n");
-	refused("\ufeffdata: #\u00a0\r  workers:\u00a01\r",
-		"f:1: data: is a section: expected keys under it\nf:2: " TEXT_FILE_PASTED "\n");
 	refused("data:\n\tworkers: 1\n",
 		"f:2: not valid YAML: there is a tab in column 1; indent with spaces\n");
 	refused("data:\n  workers: \x01\n", "f:2: not valid YAML: byte 18 is not text (control "
 					    "characters are not allowed): save "
 					    "the file as UTF-8\n");
+}
+
+static void a_pasted_character_is_refused_and_shown(void)
+{
+	static const char *const rows[][2] = {
+		{ "cluster.zone: east\u00a0\n", "not 'east\\xc2\\xa0': " OPTIONS_ESCAPES },
+		{ "node.name: \u201ca\u201d\n", "not '\\xe2\\x80\\x9ca\\xe2\\x80\\x9d'" },
+		{ "storage.snapshot: '/a\u200b'\n", "not '/a\\xe2\\x80\\x8b'" },
+		{ "resp.listen: [/a,\u00a0/b]\n", "not '/a,\\xc2\\xa0/b'" },
+		{ "data:\n\u00a0\u00a0workers: 1\n",
+		  "f:2: \\xc2\\xa0\\xc2\\xa0workers: unknown key" },
+		{ "data:\n  workers:\u00a01\n",
+		  "f:2: data: is a section: expected keys under it, not 'workers:\\xc2\\xa01'" },
+		{ "data:\n  workers:\u00a01\n  address: lo # \u00fc\n",
+		  "f:2: the cause may be '\\xc2\\xa0' in this line" },
+	};
+	struct fixture f;
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		fixture_load(&f, rows[i][0]);
+		CU_ASSERT(f.result != 0 && strstr(f.errors, rows[i][1]));
+		fixture_fini(&f);
+	}
+	refused("\ufeffdata: {workers: 1\n",
+		"f:2: not valid YAML: did not find expected ',' or '}'\n");
+	fixture_load(&f, "\ufeffcluster.zone: m\u00fcnchen # Ann\u2019s\u00a0node\r\n");
+	CU_ASSERT(f.result == 0 && f.mistakes == 0);
+	CU_ASSERT_STRING_EQUAL(f.options.cluster_zone, "m\u00fcnchen");
+	fixture_fini(&f);
 }
 
 static void all_mistakes_are_reported(void)
@@ -649,6 +676,7 @@ int main(void)
 		UNIT_TEST(values_of_the_wrong_type_or_range_are_refused),
 		UNIT_TEST(shapes_that_do_not_fit_are_refused),
 		UNIT_TEST(broken_yaml_names_the_line),
+		UNIT_TEST(a_pasted_character_is_refused_and_shown),
 		UNIT_TEST(all_mistakes_are_reported),
 		UNIT_TEST(a_mistake_brings_no_others),
 		UNIT_TEST(an_alias_that_contains_itself_ends),
