@@ -8,6 +8,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "controlplane/util/secret_file.h"
 #include "dataplane/loadgen/bench_options.h"
 #include "dataplane/loadgen/bench_eal.h"
 #include "dataplane/loadgen/report.h"
@@ -36,7 +37,7 @@ struct bench {
 	struct transport *transports[LOAD_WORKERS_MAX];
 	struct runner_pthreads pthreads;
 	struct runner_threads threads;
-	char secret[4097];
+	struct secret_token secret;
 	int stop_fd;
 	bool eal_started;
 	char error[512];
@@ -74,39 +75,22 @@ static uint32_t load_ops(const struct workload *workload)
 	return ops;
 }
 
-/* Without a byte order mark, and the blanks and quotation marks around it. */
-static char *trim(char *line)
-{
-	static const char around[] = " \t\r\n\"'";
-	size_t size;
-
-	if (strncmp(line, "\xef\xbb\xbf", 3) == 0)
-		line += 3;
-	line += strspn(line, around);
-	for (size = strlen(line); size > 0 && strchr(around, line[size - 1]); size--)
-		line[size - 1] = '\0';
-	return size > 0 ? line : NULL;
-}
-
-/* The secret is the first line of the file that is neither empty nor a comment. */
 static int read_secret(struct bench *bench)
 {
 	const char *path = bench->options.token_file;
-	FILE *file = fopen(path, "re");
-	char *word = NULL;
+	struct secret_file file;
+	bool has_more;
+	int result = secret_file_read(&file, path, SECRET_FILE_START_MS);
 
-	static_assert(sizeof(bench->secret) > 4096, "the format below has this width");
-	while (file && (!word || word[0] == '#') &&
-	       fscanf(file, " %4096[^\r\n]", bench->secret) == 1)
-		word = trim(bench->secret);
-	if (word && word[0] != '#')
-		bench->options.login.secret = word;
+	if (result == 0)
+		result = secret_token_find(&bench->secret, &file, &has_more);
+	if (result == 0)
+		bench->options.login.secret = bench->secret.text;
 	else
 		snprintf(bench->error, sizeof(bench->error), "--token-file %.300s: %s", path,
-			 file ? "it has no secret" : strerror(errno));
-	if (file)
-		fclose(file);
-	return bench->options.login.secret ? 0 : -EINVAL;
+			 file.problem);
+	secret_file_forget(&file);
+	return result;
 }
 
 static int fill_settings(struct bench *bench)

@@ -269,4 +269,11 @@ test_many_threads_stay_within_the_sessions_of_a_server() {
 	expect_match "the sum" "$("$BENCH" --add "$WORK/result.json")" 'WARNING +run 1: .* got 256 of them'
 }
 
+test_a_token_file_is_judged_as_godwitctl_does() {
+	net_create a
+	echo 0123456789abcdef | iconv -t UTF-16 >"$WORK/token"
+	expect_equal "exit code" "$(code_of in_net a "$BENCH" --server 127.0.0.1 --token-file "$WORK/token")" 1
+	expect_match "message" "$(cat "$WORK/output")" 'token: line 1: the line is not text in UTF-8'
+}
+
 run_tests

@@ -42,6 +42,11 @@ class Includes(unittest.TestCase):
         self.expect_include("storage", "dataplane/wire/b.h", "may not use dataplane/wire/")
         self.expect_include("dataplane", "controlplane/util/b.h", "comes before controlplane/")
 
+    def test_only_the_main_file_of_the_load_generator_reads_secrets(self):
+        self.expect({"dataplane/loadgen/main.c": '#include "controlplane/util/secret_file.h"\n'}, "")
+        self.expect({"dataplane/loadgen/main.c": '#include "controlplane/util/log.h"\n'}, "comes before controlplane/")
+        self.expect_include("dataplane/loadgen", "controlplane/util/secret_file.h", "comes before controlplane/")
+
     def test_a_lower_folder_must_be_listed_too(self):
         self.expect_include("dataplane/resp", "dataplane/replication/b.h", "may not use dataplane/replication/")
         self.expect_include("dataplane/client", "storage/shard.h", "knows nothing of the server")
