@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A store of the last release is full at a size that suited its index best, and is upgraded under the same limit.
-# Its one table has 2^20 places of 24 bytes, and its items take 48 bytes each. Table and memory are full at about the same time.
+# A store of an earlier release is full, and is upgraded under the same limit.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
@@ -17,7 +16,7 @@
 
 PRODUCTION_PLAIN=1
 
-# least_limit ARGUMENT...: prints the MiB with which items and index of the last release share just storage.memory.
+# least_limit ARGUMENT...: prints the MiB with which items and index of the old release share just storage.memory.
 least_limit() {
 	in_net a "$OLD_GODWITD" --check-config "$@" --set node.memory_max=20M 2>&1 | grep -oP 'at least \K[0-9]+' || true
 }
@@ -34,17 +33,18 @@ expect_peak_within() {
 	expect_at_most "KiB that $1 has had resident" "$(awk '/^VmHWM/ { print $2 }' "/proc/$(node_pid "$1")/status")" $(($2 * 1024))
 }
 
-test_a_full_single_store_opens_whole() {
+# upgrade_full_store COMMIT COUNT: that release holds at least so many items.
+upgrade_full_store() {
 	local items limit options=(--set data.port.kind=socket --set data.address=127.0.0.1/8 --set data.workers=1
 		--set storage.huge_pages=off --set storage.memory=70M --set storage.snapshot="$WORK/items")
 	skip_when_sanitized
-	use_release "$LAST_RELEASE"
+	use_release "$1"
 	net_create a
 	limit=$(least_limit "${options[@]}")
 	GODWITD=$OLD_GODWITD node_start a "${options[@]}" --set node.memory_max="$limit"M
 	fill_until_refused 127.0.0.1
 	items=$(ctl a count)
-	expect_at_most "items of a table that is nearly full" 960000 "$items"
+	expect_at_most "items of a full store" "$2" "$items"
 	node_stop a
 	for _ in first second; do
 		node_start a "${options[@]}" --set node.memory_max="$limit"M
@@ -52,6 +52,15 @@ test_a_full_single_store_opens_whole() {
 		expect_peak_within a "$limit"
 		node_stop a
 	done
+}
+
+test_a_full_single_store_opens_whole() {
+	upgrade_full_store "$LAST_RELEASE" 900000
+}
+
+# At this size 0.6.0 holds more items than later releases admit: its one table of 2^20 places and its memory are full at the same time.
+test_a_fuller_store_of_0_6_0_opens_whole() {
+	upgrade_full_store 127c450c 960000
 }
 
 # upgrade_full_cluster [ARGUMENT...]: a node of the last release that stops waits in vain for room at the others, for as long as
@@ -67,7 +76,7 @@ upgrade_full_cluster() {
 	wait_until 60 are_well a b c
 	fill_until_refused 10.77.0.1
 	items=$(ctl a count)
-	expect_at_most "items of tables that are nearly full" 1250000 "$items"
+	expect_at_most "items of a full cluster" 1200000 "$items"
 	for node in c b a; do
 		node_stop $node
 		! logged $node 'items are lost' || fail "$node lost items"

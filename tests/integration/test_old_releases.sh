@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # A node of this release and one of a release before the last one refuse each other, and say how to upgrade.
-# The old nodes run 0.3.0, which test_old_snapshots.sh builds anyway. tests/simulation/test_old_release.c has the cases with three releases.
+# The old nodes run 0.6.0, which test_full_upgrade.sh builds anyway. tests/simulation/test_old_release.c has the cases with three releases.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
@@ -13,7 +13,7 @@
 # shellcheck source=tests/integration/release_lib.sh
 . "$(dirname "$0")/release_lib.sh"
 
-RELEASE=d8efbfc8
+RELEASE=127c450c
 
 test_a_node_of_an_old_release_cannot_join() {
 	use_release $RELEASE
