@@ -178,8 +178,12 @@ init_again() {
 
 # The files of `godwitctl init` had no storage.partitions_min before 0.7.0, so many clusters have 64 partitions.
 old_small_cluster() {
-	PRODUCTION_CHANGES="$PRODUCTION_CHANGES; /partitions_min/d" old_cluster
-	sed -i /partitions_min/d "$WORK/secrets/godwitd.yaml"
+	use_release "$LAST_RELEASE"
+	PRODUCTION_DELAY_US=500 production_prepare
+	sed -i /partitions_min/d "$WORK"/{secrets,a,b,c}/godwitd.yaml
+	GODWITD=$OLD_GODWITD production_start a b c
+	expect_partitions 64 a b c
+	store_sizes a
 }
 
 test_an_old_cache_keeps_its_partitions_with_its_files_and_an_added_host() {
@@ -215,7 +219,6 @@ test_an_old_store_keeps_its_partitions_with_the_files_of_a_new_init() {
 test_the_backup_and_snapshots_of_an_old_cluster_fill_one_with_more_partitions() {
 	local node
 	old_small_cluster
-	expect_partitions 64 a
 	seq 3000 | sed 's/.*/{"key": "key-&", "value": "value-&"}/' | item a import >"$WORK/output" 2>&1
 	all_items >"$WORK/before"
 	expect_equal "items" "$(grep -c '"key"' "$WORK/before")" $((3000 + ${#VALUE_SIZES[@]}))
