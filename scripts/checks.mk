@@ -43,14 +43,14 @@ check-quick: ## run `make test` whole, also when SHARE is set for other stages
 
 # One build shows clang's warnings and serves ASan and UBSan. Their runtime is a shared library, so that libgodwit.so can use it too.
 ASAN_FLAGS = -fsanitize=address,undefined -fno-sanitize-recover=all -gline-tables-only -isystem tests/include -shared-libsan \
-	-Wl,-rpath,$(shell clang -print-runtime-dir) -Wno-unused-command-line-argument
+	-Wl,-rpath,$(shell $(CLANG) -print-runtime-dir) -Wno-unused-command-line-argument
 # Some cases cannot run with a sanitizer, so this build may always skip.
 ASAN_MAKE = FORBID_SKIPS= LSAN_OPTIONS=suppressions=$(CURDIR)/tests/leaks.supp:print_suppressions=0 \
-	$(MAKE) CC=clang BUILD=$(BUILD)/asan OPT=-O1 SANITIZE="$(ASAN_FLAGS)"
+	$(MAKE) CC=$(CLANG) BUILD=$(BUILD)/asan OPT=-O1 SANITIZE="$(ASAN_FLAGS)"
 
 check-clang: ## build the programs and the tests with clang, ASan and UBSan, and count the instructions of clang's optimized build
 	+$(ASAN_MAKE) all build-tests
-	$(MAKE) CC=clang BUILD=$(BUILD)/clang check-instructions
+	$(MAKE) CC=$(CLANG) BUILD=$(BUILD)/clang check-instructions
 
 check-units: ## run units, simulation and fuzz corpora under ASan and UBSan (SHARE=2/10: a share of the programs)
 	+$(ASAN_MAKE) sanitized-units
@@ -74,7 +74,7 @@ check-integration check-quick-cases check-slow-cases:
 
 # TSan sees nothing of DPDK and liburcu: tests/thread_notes.h tells it. Tests with workers on lcores are left out: the memory that
 # rte_malloc() hands from one to the other would be a report each time. Addresses must not be random beyond what TSan knows.
-TSAN_FLAGS := -fsanitize=thread -Wno-tsan -g1 -isystem tests/include -DRTE_USE_C11_MEM_MODEL -include tests/thread_notes.h
+TSAN_FLAGS := -fsanitize=thread $(if $(IS_CLANG),,-Wno-tsan) -g1 -isystem tests/include -DRTE_USE_C11_MEM_MODEL -include tests/thread_notes.h
 TSAN_MAKE = TSAN_OPTIONS=suppressions=$(CURDIR)/tests/threads.supp setarch -R $(MAKE) BUILD=$(BUILD)/tsan OPT=-O1 SANITIZE="$(TSAN_FLAGS)"
 
 check-threads: ## run the tests with threads under TSan

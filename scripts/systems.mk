@@ -14,14 +14,15 @@ ARM_ROOT := $(abspath $(BUILD))/roots/arm64
 ARM_LIBDIR := $(ARM_ROOT)/usr/lib/aarch64-linux-gnu
 ARM_EMULATOR := qemu-aarch64 -cpu neoverse-n1 -L $(ARM_ROOT)
 ARM_MAKE = PKG_CONFIG_SYSROOT_DIR=$(ARM_ROOT) PKG_CONFIG_LIBDIR=$(ARM_LIBDIR)/pkgconfig:$(ARM_ROOT)/usr/share/pkgconfig \
-	$(MAKE) BUILD=$(BUILD)/arm CC=aarch64-linux-gnu-gcc AR=aarch64-linux-gnu-ar CFLAGS="-g0 --sysroot=$(ARM_ROOT)"
+	$(MAKE) BUILD=$(BUILD)/arm CC="$(CLANG) --target=aarch64-linux-gnu" CFLAGS="-g0 --sysroot=$(ARM_ROOT)" LDFLAGS=-fuse-ld=lld
 
 # An emulator takes seconds to load all of DPDK's drivers, so those of cards are left out. What the folder has hides the
-# same path of this machine from the programs.
-$(ARM_ROOT)/unpacked: scripts/debian/control
+# same path of this machine from the programs. clang links with the start files and the libgcc of Debian's own gcc.
+$(ARM_ROOT)/unpacked: scripts/debian/control scripts/systems.mk
 	rm -rf $(@D)
 	tests/deb/make-root "$$(. /etc/os-release && echo "$$VERSION_CODENAME")" $(@D) --variant=extract --architectures=arm64 \
-		--include="libc6-dev $$(sed -n '/^Build-Depends/,/^[A-Z]/p' $< | grep -vF '[amd64]' | sed 's/[^ ]* | //' | grep -o 'lib[a-z0-9.-]*-dev' | xargs)"
+		--include=libc6-dev,libgcc-$$(/usr/bin/gcc -dumpversion)-dev \
+		--include="$$(sed -n '/^Build-Depends/,/^[A-Z]/p' $< | grep -vF '[amd64]' | sed 's/[^ ]* | //' | grep -o 'lib[a-z0-9.-]*-dev' | xargs)"
 	rm -rf $(addprefix $(@D)/,dev tmp var)
 	find $(ARM_LIBDIR) -maxdepth 1 -lname '/*' -exec sh -c 'ln -sf "$(@D)$$(readlink "$$0")" "$$0"' {} \;
 	find $(ARM_LIBDIR)/dpdk/pmds-*/ -name 'librte_*' | grep -vE '_(bus_(pci|vdev)|mempool_ring|net_(memif|null|ring|tap))\.' | xargs rm

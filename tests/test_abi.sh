@@ -9,13 +9,14 @@ cd "$(dirname "$0")/.."
 COMMIT=${1:?a commit}
 WORK=$(realpath -m "${2:?a folder}")
 HEADER=dataplane/client/godwit.h
+CC=$(scripts/compiler)
 
 # build NAME: the library of the sources in that folder, and what its header defines.
 build() {
-	env -i PATH="$PATH" make -s -C "$WORK/$1" OPT=-O0 WERROR= build/libgodwit.so >"$WORK/$1.log"
+	env -i PATH="$PATH" make -s -C "$WORK/$1" CC="$CC" OPT=-O0 WERROR= build/libgodwit.so >"$WORK/$1.log"
 	mkdir -p "$WORK/$1/public"
 	cp "$WORK/$1/$HEADER" "$WORK/$1/public"
-	gcc -E -dM "$WORK/$1/$HEADER" | grep '^#define GODWIT_' | sort >"$WORK/$1.constants"
+	$CC -E -dM "$WORK/$1/$HEADER" | grep '^#define GODWIT_' | sort >"$WORK/$1.constants"
 }
 
 # keeps_interface NAME: prints what differs.

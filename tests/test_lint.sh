@@ -18,7 +18,7 @@ commit() {
 # lint CODE LAST-LINE [FLAG...]: runs scripts/lint, which must end so; what it says is in $said.
 lint() {
 	local code=0
-	said=$(scripts/lint -- -std=gnu11 "${@:3}" 2>&1) || code=$?
+	said=$(scripts/lint -- -std=gnu23 "${@:3}" 2>&1) || code=$?
 	[ "$code" = "$1" ] && [ "${said##*$'\n'}" = "$2" ] && return
 	printf 'test_lint: expected exit code %s and "%s", not %s and:\n%s\n' "$1" "$2" "$code" "$said" >&2
 	exit 1
@@ -53,7 +53,7 @@ commit "change most lines"
 lint 0 '0 passed, 0 failed'
 
 printf 'int f( void );\n' >format.h
-printf 'int f(void);\n\nint f(void)\n{\n\tint a[2] = { 0 };\n\n\treturn a[2];\n}\n' >array.c
+printf 'int f(void);\n\nint f(void)\n{\n\tconstexpr int size = 2;\n\tint a[size] = { 0 };\n\n\treturn a[size];\n}\n' >array.c
 printf '#include <stdlib.h>\n\nvoid end(void *p)\n{\n\tfree(p);\n}\n\nvoid twice(void *p, void (*f)(void *))\n{\n\tf = end;\n\tf(p);\n\tf(p);\n}\n' >twice.c
 printf 'static inline int g(int a)\n{\n\treturn a == 1 || a == 1;\n}\n' >redundant.h
 printf '#!/bin/sh\nunused=1\n' >shell
@@ -63,10 +63,10 @@ printf 'def f(x):\n    return x\n' | tee untyped.py >tests/untyped.py
 commit "add mistakes"
 printf '#include "redundant.h"\n' >not_added.c
 lint 1 '2 passed, 7 failed'
-finds array.c cppcheck 'out of bounds'
-finds format.h clang-format 'should be clang-formatted'
-finds twice.c clang-tidy clang-analyzer-unix.Malloc
-finds not_added.c clang-tidy 'redundant.h:3:.*misc-redundant-expression'
+finds array.c clang-tidy-22 'past the end of the array'
+finds format.h clang-format-22 'should be clang-formatted'
+finds twice.c clang-tidy-22 clang-analyzer-unix.Malloc
+finds not_added.c clang-tidy-22 'redundant.h:3:.*misc-redundant-expression'
 finds shell shellcheck 'unused appears unused'
 finds untyped.py mypy 'missing a type annotation'
 finds unused.py flake8 F401
@@ -84,7 +84,7 @@ cat >"$WORK/tool" <<END
 echo "\${0##*/}" >>"$WORK/calls"
 [ ! -e "$WORK/\${0##*/}.fails" ]
 END
-for tool in clang-format clang-tidy cppcheck flake8 mypy shellcheck; do
+for tool in clang-format-22 clang-tidy-22 flake8 mypy shellcheck; do
 	install "$WORK/tool" "$WORK/tools/$tool"
 	echo 1 >"$WORK/$tool.version"
 done
@@ -106,28 +106,28 @@ echo '. ./sourced.sh' >main.sh
 echo 'import imported' >main.py
 touch inner.h sourced.sh imported.py "$WORK/library/library.h"
 commit "add files that use others"
-everything='clang-format clang-format clang-format clang-tidy cppcheck flake8 flake8 mypy mypy shellcheck shellcheck'
+everything='clang-format-22 clang-format-22 clang-format-22 clang-tidy-22 flake8 flake8 mypy mypy shellcheck shellcheck'
 calls "$everything"
 cp -r . "$WORK/copy"
 cd "$WORK/copy"
 calls ''
 FORCE=1 calls "$everything"
-LINT_DEEP=1 calls clang-tidy
-calls clang-tidy -DOTHER
+LINT_DEEP=1 calls clang-tidy-22
+calls clang-tidy-22 -DOTHER
 while read -r file tools; do
 	echo >>"$file"
 	calls "$tools"
 done <<END
-inner.h clang-format clang-tidy cppcheck
-$WORK/library/library.h clang-tidy
+inner.h clang-format-22 clang-tidy-22
+$WORK/library/library.h clang-tidy-22
 sourced.sh shellcheck shellcheck
 imported.py flake8 mypy mypy
-.clang-format clang-format clang-format clang-format
-$WORK/cppcheck.version cppcheck
+.clang-format clang-format-22 clang-format-22 clang-format-22
+$WORK/clang-tidy-22.version clang-tidy-22
 END
 
 # A failure is not remembered as a pass.
 echo >>main.c
-touch "$WORK/cppcheck.fails"
+touch "$WORK/clang-tidy-22.fails"
 lint 1 '6 passed, 1 failed'
 lint 1 '6 passed, 1 failed'

@@ -30,7 +30,7 @@ def count_in(program: str, *arguments: object) -> dict[str, float]:
         raise Failed("valgrind counts the instructions, and is missing: `scripts/install-deps test` installs it")
     counts = {}
     with tempfile.TemporaryDirectory(prefix="godwit-instructions.") as folder:
-        # valgrind 3.19 cannot read the debug information of clang 14
+        # valgrind 3.19 cannot read the debug information that clang writes
         output_of(["objcopy", "--strip-debug", program, f"{folder}/program"])
         output_of(["valgrind", "--quiet", "--tool=callgrind", "--instr-atstart=no", "--collect-atstart=no",
                    f"--callgrind-out-file={folder}/counts", f"{folder}/program", *map(str, arguments)])
@@ -49,7 +49,7 @@ def count(build: pathlib.Path) -> dict[str, float]:
 
 
 def compiler_name(command: str) -> str:
-    """Such as "gcc version 12.2.0 (Debian)": a distribution chooses defaults, and its revisions keep them."""
+    """Such as "gcc version 16.2.0 (conda-forge gcc)": a distribution chooses defaults, and its revisions keep them."""
     said = subprocess.run([*shlex.split(command), "-v"], capture_output=True, text=True, env={**os.environ, "LC_ALL": "C"},
                           check=True).stderr
     line = next((line for line in said.splitlines() if re.search(r"\bversion \d", line)), command)

@@ -13,7 +13,8 @@ import subprocess
 from checking import selection
 from checking.sources import all_files, fingerprint, inputs_of
 
-VERSIONS = "uname -r; ${CC:-gcc} --version; clang --version; python3 --version; pkg-config --modversion libdpdk libssl libevent liburcu"
+VERSIONS = ("uname -r; $(scripts/compiler) --version; clang-22 --version; python3 --version; "
+            "pkg-config --modversion libdpdk libssl libevent liburcu")
 # These variables differ between terminals, or only say which tests run and what they print.
 IGNORED_VARIABLES = {"FORCE", "JOBS", "KEEP_LOGS", "MAKEFLAGS", "MAKELEVEL", "OLDPWD", "PATH", "PWD", "SHLVL", "_"}
 

@@ -81,7 +81,7 @@ test_a_clone_installs_the_library_without_dpdk() {
 	git clone --quiet --depth 1 "file://$TOP" "$WORK/clone" 2>"$WORK/output" || fail "git clone"
 	mkdir "$WORK/known"
 	cp "$(pkg-config --variable=pcfiledir libxxhash)/libxxhash.pc" "$WORK/known"
-	env -i PATH="$PATH" PKG_CONFIG_LIBDIR="$WORK/known" make -C "$WORK/clone" install-client OPT=-O0 DESTDIR="$WORK/root" \
+	env -i PATH="$PATH" CC="$CC" PKG_CONFIG_LIBDIR="$WORK/known" make -C "$WORK/clone" install-client OPT=-O0 DESTDIR="$WORK/root" \
 		>"$WORK/output" 2>&1 || fail "make install-client"
 	expect_match "symbols" "$(nm -D "$WORK/root/usr/local/lib/libgodwit.so")" 'T godwit_open'
 }
@@ -146,7 +146,7 @@ test_programs_outside_the_tree_build_and_run() {
 	node_start a
 	write_program "$WORK/program.c"
 	cp "$WORK/program.c" "$WORK/program.cc"
-	for compiler in gcc clang; do
+	for compiler in gcc clang-22; do
 		command -v $compiler >/dev/null || continue
 		for standard in c99 gnu11; do
 			build_and_run $compiler "$WORK/program.c" -std=$standard -pedantic
@@ -155,8 +155,8 @@ test_programs_outside_the_tree_build_and_run() {
 	done
 	# The tests' PATH has Debian's compilers first. This one has built the library.
 	# shellcheck disable=SC2086 # it may have options
-	build_and_run $CC "$WORK/program.c" -std=c2x -pedantic
-	for compiler in g++ clang++; do
+	build_and_run $CC "$WORK/program.c" -std=c23 -pedantic
+	for compiler in g++ clang++-22; do
 		command -v $compiler >/dev/null || continue
 		build_and_run $compiler "$WORK/program.cc" -std=c++11 -pedantic
 	done

@@ -113,19 +113,61 @@ fake() {
 	chmod 755 "$WORK/fakes/$1"
 }
 
-# plan_with_gcc VERSION [ARGUMENT...]: prints make's exit code for one object, if gcc claims to have that version.
-plan_with_gcc() {
-	fake gcc "[ \"\$1\" != -dumpversion ] || exec echo $1; PATH='$PATH' exec $CC \"\$@\""
-	code_of env -i -C "$TOP" PATH="$WORK/fakes:$PATH" make -n BUILD="$WORK/build" "$WORK/build/obj/storage/shard.o" "${@:2}"
+# fake_compiler NAME MACRO RELEASE: a compiler that claims this release in __GNUC__ or __clang_major__.
+fake_compiler() {
+	fake "$1" "PATH='$PATH' exec $CC -w -U__GNUC__ -U__clang_major__ -D$2=$3 \"\$@\""
 }
 
-test_an_old_gcc_builds_only_if_it_is_named() {
+# Hides every compiler of this machine behind one that is too old.
+fake_old_compilers() {
+	fake_compiler gcc __GNUC__ 15
+	fake_compiler clang __clang_major__ 21
+	fake gcc-16 'exit 127'
+	fake clang-22 'exit 127'
+}
+
+# plan OBJECT [ARGUMENT...]: prints the exit code of a dry run of make for this object.
+plan() {
+	code_of env -i -C "$TOP" PATH="$WORK/fakes:$PATH" make -n BUILD="$WORK/build" "$WORK/build/$1" "${@:2}"
+}
+
+test_only_gcc_16_and_clang_22_build() {
+	local object
 	mkdir "$WORK/fakes"
-	expect_equal "exit code with GCC 15" "$(plan_with_gcc 15.2.0)" 2
-	expect_match "hint" "$(cat "$WORK/output")" "needs GCC 16 or later, and gcc is 15.2.0.*add CC=gcc"
-	expect_equal "exit code with that compiler named" "$(plan_with_gcc 15.2.0 CC=gcc)" 0
-	expect_equal "exit code with GCC 16" "$(plan_with_gcc 16)" 0
-	expect_match "the standard" "$(cat "$WORK/output")" 'gcc -std=gnu2[3x] '
+	fake_old_compilers
+	for object in obj/storage/shard.o client/dataplane/client/client.o; do
+		expect_equal "exit code for $object" "$(plan $object)" 2
+		expect_match "hint" "$(cat "$WORK/output")" "needs GCC 16 or clang 22.*'make deps' installs clang 22"
+	done
+	fake_compiler clang-22 __clang_major__ 22
+	expect_equal "exit code with clang 22" "$(plan $object)" 0
+	expect_match "the command" "$(cat "$WORK/output")" 'clang-22 -std=gnu23 '
+	expect_equal "exit code with the old compiler named" "$(plan $object CC=gcc)" 2
+	expect_match "hint" "$(cat "$WORK/output")" "CC names 'gcc', which is older.*unset CC"
+	fake_compiler gcc __GNUC__ 16
+	expect_equal "exit code with both" "$(plan $object)" 0
+	expect_match "the command" "$(cat "$WORK/output")" 'gcc -std=gnu23 '
+}
+
+# Each goal calls install-deps and then quiet-build, whose stand-in prints the compiler of the next make, and ends the run.
+test_the_commands_of_the_readme_install_a_compiler_and_use_it() {
+	local goal
+	make_clone
+	fake sudo 'exec "$@"'
+	fake dpkg-query '[ "$4" = clang-22 ] || echo install ok installed'
+	fake_compiler new-clang __clang_major__ 22
+	fake apt-get "case \$* in *'install -y'*clang-22) cp '$WORK/fakes/new-clang' '$WORK/fakes/clang-22' ;; esac"
+	fake quiet-build 'make -s --eval '\''name:; @echo "chosen: $(CHOSEN_CC)"'\'' name; exit 1'
+	cp "$WORK/fakes/quiet-build" "$WORK/clone/scripts"
+	for goal in demo test; do
+		fake_old_compilers
+		chown 65534 "$WORK/fakes/clang-22"
+		expect_equal "exit code" "$(code_of as_user env CC= make $goal)" 2
+		expect_match "output of make $goal" "$(cat "$WORK/output")" 'missing packages: clang-22.*chosen: clang-22'
+	done
+	fake_old_compilers
+	fake_compiler gcc __GNUC__ 16
+	expect_equal "what is installed beside GCC 16" "$(as_user scripts/install-deps test)" ""
 }
 
 test_sudo_is_used_for_missing_packages_alone() {
