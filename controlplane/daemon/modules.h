@@ -69,6 +69,7 @@ struct daemon {
 	uint64_t library_bytes;
 	struct node_probes probes;
 	struct admin_http *admin;
+	struct status_page *page;
 	struct admin_stand_in *stand_in; /* NULL while 'admin' answers, and without a snapshot */
 	struct item_service *items;
 	struct secrets_reload secrets;

@@ -298,11 +298,19 @@ static int start_admin(struct daemon *daemon, char *error)
 {
 	if (!options_serve_http(daemon->options))
 		return 0;
+	daemon->page = status_page_create();
+	if (!daemon->page) {
+		snprintf(error, ERROR_SIZE, "out of memory");
+		return -1;
+	}
 	end_stand_in(daemon);
 	daemon->admin = listen_for_http(daemon, control_loop_base(daemon->loop),
 					daemon->options->admin_token_file, error);
-	if (!daemon->admin)
+	if (!daemon->admin) {
+		status_page_destroy(daemon->page);
+		daemon->page = NULL;
 		return -1;
+	}
 	secrets_reload_give_users(&daemon->secrets, daemon->admin);
 	admin_http_add_routes(daemon->admin, admin_routes_node, daemon->watches.node);
 	admin_http_add_routes(daemon->admin, node_probe_routes, &daemon->probes);
@@ -313,7 +321,7 @@ static int start_admin(struct daemon *daemon, char *error)
 	admin_http_add_raw_routes(daemon->admin, key_routes, &daemon->steering);
 	admin_http_add_raw_routes(daemon->admin, node_history_routes, &daemon->watches.history);
 	admin_http_set_lender(daemon->admin, (struct admin_lender){ borrow_for_http, daemon });
-	admin_http_set_page(daemon->admin, status_page_reply);
+	admin_http_set_page(daemon->admin, status_page_reply, daemon->page);
 	return 0;
 }
 
@@ -322,6 +330,8 @@ static void stop_admin(struct daemon *daemon)
 	admin_http_drain(daemon->admin, ANSWERS_MS_MAX);
 	admin_http_destroy(daemon->admin);
 	daemon->admin = NULL;
+	status_page_destroy(daemon->page);
+	daemon->page = NULL;
 	if (daemon->snapshots)
 		stand_in(daemon, "stopping");
 }

@@ -6,19 +6,17 @@
                    [--problem-kind KIND]
                         [--listen 'HTTP HTTPS BUS']... [--balancer]
 
-Then open http://127.0.0.1:PORT/.
+It takes the page itself from the real node at 127.0.0.1:7780, which may be stopped afterwards. Then open http://127.0.0.1:PORT/.
 """
 import argparse
 import collections
 import http.server
 import json
 import math
-import pathlib
-import subprocess
 import time
+import urllib.request
 
-TOP = pathlib.Path(__file__).resolve().parent.parent.parent
-MAKE_PAGE = TOP / "scripts/make-page"
+PAGE_URL = "http://127.0.0.1:7780/"
 STARTED = time.monotonic() - 640
 MOVE_S = 8.0
 
@@ -156,8 +154,8 @@ class Cluster:
 
 
 def handler_of(cluster):
-    page = subprocess.run([MAKE_PAGE, "--html"], stdout=subprocess.PIPE, check=True).stdout
-    policy = subprocess.run([MAKE_PAGE, "--policy"], stdout=subprocess.PIPE, check=True, text=True).stdout.strip()
+    with urllib.request.urlopen(urllib.request.Request(PAGE_URL, headers={"Accept": "text/html"})) as reply:
+        page, policy = reply.read(), reply.headers["Content-Security-Policy"]
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def answer(self, status, kind, body):

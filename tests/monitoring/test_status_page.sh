@@ -13,11 +13,13 @@ look() {
 	PICTURES=$BUILD/pictures in_net a python3 "$LOOK" "$@" >"$WORK/output" 2>&1 || fail "story $1"
 }
 
-# played OPTION...: a played node at 127.0.0.1:8080 of network a.
+# played OPTION...: a played node at 127.0.0.1:8080 of network a. A real node runs until the played one has fetched the page.
 played() {
+	node_start a
 	ip netns exec "$(net_name a)" python3 "$TOP/tests/monitoring/played_node.py" 8080 "$@" & # no function in between, for its number
 	echo $! >>"$WORK/pids"
 	wait_until 10 in_net a curl -s -o /dev/null http://127.0.0.1:8080/
+	node_stop a
 }
 
 # Three nodes under load, with 50 MB of data; each partition is on its way for some seconds.

@@ -280,9 +280,11 @@ void admin_http_destroy(struct admin_http *http)
 	free(http);
 }
 
-void admin_http_set_page(struct admin_http *http, void (*page)(struct admin_reply *reply))
+void admin_http_set_page(struct admin_http *http,
+			 void (*page)(void *context, struct admin_reply *reply), void *context)
 {
 	http->router.page = page;
+	http->router.page_context = context;
 }
 
 static int add_table(struct admin_http *http, const struct admin_route_table *table)

@@ -67,7 +67,7 @@ struct admin_reply {
 	uint32_t header_count;
 	struct admin_reply_header headers[ADMIN_REPLY_HEADERS_MAX];
 	bool is_routine; /* an answer like any other, though an error to HTTP: not logged */
-	bool is_constant; /* 'text' only refers to bytes of the program, and takes no memory */
+	bool is_constant; /* 'text' only refers to bytes that outlive the server, and takes no memory */
 	bool is_deferred;
 	/* For admin_reply_finish(); set by who made the reply. */
 	void (*finished)(struct admin_reply *reply);
@@ -199,7 +199,8 @@ int admin_http_add_raw_routes(struct admin_http *http, const struct admin_route 
 /* Sets what makes the reply to a browser that opens the address: a GET of "/" that accepts HTML. A browser cannot send a token before
  * a page has asked for it, so this one is for everybody, and has nothing of the node in it. All others find nothing at "/".
  */
-void admin_http_set_page(struct admin_http *http, void (*page)(struct admin_reply *reply));
+void admin_http_set_page(struct admin_http *http,
+			 void (*page)(void *context, struct admin_reply *reply), void *context);
 
 /* What the server would reply, without a connection: for tests. 'reply->text' must be there. 'host'
  * and 'authorization' are the headers, NULL = none; 'body' is 'body_size' bytes of the content type

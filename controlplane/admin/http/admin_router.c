@@ -413,7 +413,7 @@ void admin_router_call(const struct admin_router *router, const struct admin_cal
 	if (!find_destination(router, call, &to, reply))
 		return;
 	if (!to.route)
-		router->page(reply);
+		router->page(router->page_context, reply);
 	else if (to.table->is_raw)
 		call_raw(to.route, to.table->context, call, &to.request, reply);
 	else

@@ -24,7 +24,8 @@ struct admin_router {
 	size_t value_size_max;
 	uint32_t table_count;
 	struct admin_route_table tables[ADMIN_ROUTE_TABLES_MAX];
-	void (*page)(struct admin_reply *reply); /* NULL = none */
+	void (*page)(void *context, struct admin_reply *reply); /* NULL = none */
+	void *page_context;
 };
 
 /* What the head of a request tells. */

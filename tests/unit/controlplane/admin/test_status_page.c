@@ -3,6 +3,7 @@
 #include "controlplane/admin/status_page.h"
 
 #include <event2/http.h>
+#include <glob.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,7 @@
 static struct world world;
 static struct log quiet;
 static struct admin_reply reply;
+static struct status_page *page;
 
 /* A server on loopback, with 'token_file' if that is not "". */
 static struct admin_http *open_server(struct event_base *base, const char *token_file)
@@ -26,7 +28,7 @@ static struct admin_http *open_server(struct event_base *base, const char *token
 	char error[256];
 
 	CU_ASSERT_EQUAL_FATAL(admin_http_create(&http, base, &options, error, sizeof(error)), 0);
-	admin_http_set_page(http, status_page_reply);
+	admin_http_set_page(http, status_page_reply, page);
 	return http;
 }
 
@@ -136,7 +138,7 @@ static void load_page(void)
 	size_t size;
 
 	reply = (struct admin_reply){ .text = evbuffer_new() };
-	status_page_reply(&reply);
+	status_page_reply(page, &reply);
 	size = evbuffer_get_length(reply.text);
 	text = calloc(1, size + 1);
 	evbuffer_copyout(reply.text, text, size);
@@ -178,6 +180,30 @@ static void a_browser_runs_nothing_but_what_is_in_the_page(void)
 	forget_page();
 }
 
+/* A new script must be added to the list in status_page.c. */
+static void every_script_and_style_is_in_the_page_whole(void)
+{
+	glob_t files;
+
+	load_page();
+	CU_ASSERT_EQUAL_FATAL(
+		glob("controlplane/admin/page/*.{js,css}", GLOB_BRACE, nullptr, &files), 0);
+	for (size_t i = 0; i < files.gl_pathc; i++) {
+		FILE *file = fopen(files.gl_pathv[i], "re");
+		char *content = nullptr;
+		size_t capacity = 0;
+
+		CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+		CU_ASSERT_FATAL(getdelim(&content, &capacity, '\0', file) > 0);
+		CU_ASSERT_PTR_NOT_NULL(strstr(text, content));
+		free(content);
+		fclose(file);
+	}
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "</script>\n</body>\n</html>\n"));
+	globfree(&files);
+	forget_page();
+}
+
 /* Names that look like markup stay text because there is no call that would read them as markup. */
 static void nothing_becomes_markup_and_nothing_comes_from_elsewhere(void)
 {
@@ -198,11 +224,18 @@ int main(void)
 		UNIT_TEST(a_page_of_another_host_does_not_get_it),
 		UNIT_TEST(only_the_page_comes_without_the_token),
 		UNIT_TEST(a_browser_runs_nothing_but_what_is_in_the_page),
+		UNIT_TEST(every_script_and_style_is_in_the_page_whole),
 		UNIT_TEST(nothing_becomes_markup_and_nothing_comes_from_elsewhere),
 		{ NULL, NULL },
 	};
+	int result;
 
+	page = status_page_create();
+	if (!page)
+		abort();
 	world_os_init(&world);
 	quiet = (struct log){ stderr, LOG_LEVEL_ERROR, &world };
-	return unit_run("status_page", tests);
+	result = unit_run("status_page", tests);
+	status_page_destroy(page);
+	return result;
 }
