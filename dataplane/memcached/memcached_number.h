@@ -8,6 +8,7 @@
 #define DATAPLANE_MEMCACHED_MEMCACHED_NUMBER_H
 
 #include <stdbool.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <string.h>
 
@@ -49,8 +50,7 @@ static inline bool memcached_read_u64(struct memcached_word word, uint64_t *numb
 		at++;
 	digits = at;
 	for (; at < end && (uint8_t)(*at - '0') <= 9; at++) {
-		if (__builtin_mul_overflow(sum, (uint64_t)10, &sum) ||
-		    __builtin_add_overflow(sum, (uint64_t)(*at - '0'), &sum))
+		if (ckd_mul(&sum, sum, (uint64_t)10) || ckd_add(&sum, sum, (uint64_t)(*at - '0')))
 			return false;
 	}
 	if (at == digits || (at < end && !memcached_is_blank(*at)))

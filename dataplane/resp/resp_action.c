@@ -6,6 +6,8 @@
  */
 #include "dataplane/resp/resp_action.h"
 
+#include <stdckdint.h>
+
 #include "dataplane/front/front_dialect.h"
 #include "dataplane/resp/resp_float.h"
 #include "dataplane/resp/resp_hash.h"
@@ -54,7 +56,7 @@ static struct resp_reply apply_incr(const struct resp_action *action,
 
 	if (working->value.at && !decimal_read(working->value.at, working->value.size, &number))
 		return resp_error(RESP_NO_INTEGER);
-	if (__builtin_add_overflow(number, action->number, &number))
+	if (ckd_add(&number, number, action->number))
 		return resp_error(RESP_OVERFLOW);
 	resp_working_copy_set_value(
 		working,

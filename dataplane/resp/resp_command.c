@@ -7,6 +7,7 @@
 #include "dataplane/resp/resp_command.h"
 
 #include <math.h>
+#include <stdckdint.h>
 
 #include "dataplane/front/front_large.h"
 #include "dataplane/resp/resp_float.h"
@@ -276,8 +277,8 @@ static struct resp_reply read_time(struct front_host *host, const struct resp_co
 	if (!resp_word_number(word, &at_ms))
 		return resp_error(RESP_NO_INTEGER);
 	if ((at_ms <= 0 && action->verb != RESP_EXPIRE) ||
-	    __builtin_mul_overflow(at_ms, action->options & RESP_IN_SECONDS ? 1000 : 1, &at_ms) ||
-	    __builtin_add_overflow(at_ms, action->options & RESP_IS_ABSOLUTE ? 0 : now_ms, &at_ms))
+	    ckd_mul(&at_ms, at_ms, action->options & RESP_IN_SECONDS ? 1000 : 1) ||
+	    ckd_add(&at_ms, at_ms, action->options & RESP_IS_ABSOLUTE ? 0 : now_ms))
 		return resp_line(host, RESP_ERROR, "ERR invalid expire time in '%s' command",
 				 command->rule->name);
 	action->number = at_ms <= now_ms ? 0 : RTE_MIN(at_ms - now_ms, (int64_t)WIRE_TTL_MS_MAX);
@@ -341,8 +342,7 @@ static struct resp_reply read_incr(const struct resp_command *command, struct re
 	action->number = 1;
 	if (command->count == 3 && !resp_word_number(command->words[2], &action->number))
 		return resp_error(RESP_NO_INTEGER);
-	if ((action->options & RESP_IS_DOWN) &&
-	    __builtin_sub_overflow(0, action->number, &action->number))
+	if ((action->options & RESP_IS_DOWN) && ckd_sub(&action->number, 0, action->number))
 		return resp_error("ERR decrement would overflow");
 	return resp_nothing();
 }

@@ -9,6 +9,8 @@
  */
 #include "dataplane/resp/resp_hash.h"
 
+#include <stdckdint.h>
+
 #include "dataplane/resp/resp_float.h"
 #include "dataplane/resp/resp_key.h"
 #include "dataplane/wire/wire_hash.h"
@@ -428,7 +430,7 @@ static struct resp_reply add_integer(const struct resp_action *action,
 
 	if (old.at && !resp_word_number(old, &number))
 		return resp_error("ERR hash value is not an integer");
-	if (__builtin_add_overflow(number, action->number, &number))
+	if (ckd_add(&number, number, action->number))
 		return resp_error(RESP_OVERFLOW);
 	if (!set_field(fields, name, (struct resp_word){ digits, decimal_write(digits, number) }))
 		return too_many_fields();

@@ -2,6 +2,7 @@
 /* Decimal text of 64-bit numbers. */
 #include "dataplane/wire/decimal.h"
 
+#include <stdckdint.h>
 #include <string.h>
 
 bool decimal_read(const uint8_t *text, uint32_t size, int64_t *value)
@@ -16,8 +17,7 @@ bool decimal_read(const uint8_t *text, uint32_t size, int64_t *value)
 	for (; at < size; at++) {
 		uint8_t digit = (uint8_t)(text[at] - '0');
 
-		if (digit > 9 || __builtin_mul_overflow(number, 10, &number) ||
-		    __builtin_sub_overflow(number, digit, &number))
+		if (digit > 9 || ckd_mul(&number, number, 10) || ckd_sub(&number, number, digit))
 			return false;
 	}
 	if (!negative && number == INT64_MIN)
@@ -38,8 +38,7 @@ bool decimal_read_unsigned(const uint8_t *text, uint32_t size, uint64_t *value)
 	for (; at < size; at++) {
 		uint8_t digit = (uint8_t)(text[at] - '0');
 
-		if (digit > 9 || __builtin_mul_overflow(number, 10, &number) ||
-		    __builtin_add_overflow(number, digit, &number))
+		if (digit > 9 || ckd_mul(&number, number, 10) || ckd_add(&number, number, digit))
 			return false;
 	}
 	*value = number;

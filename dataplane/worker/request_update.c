@@ -3,6 +3,8 @@
  */
 #include "dataplane/worker/request_update.h"
 
+#include <stdckdint.h>
+
 #include "dataplane/core/request_local.h"
 #include "dataplane/wire/decimal.h"
 #include "dataplane/worker/request_execution.h"
@@ -58,7 +60,7 @@ void request_increment(const struct execution *e)
 	if (item) {
 		if (item_is_manifest(item) ||
 		    !decimal_read(item_value(item), item_value_size(item), &number) ||
-		    __builtin_add_overflow(number, delta, &number))
+		    ckd_add(&number, number, delta))
 			reply(e, WIRE_NOT_A_NUMBER, item->version);
 		else
 			store_signed(e, number, item_attributes(item));

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* POST /v1/cluster/restore-room: the member that plans says whether items of given sizes will fit. */
+#include <stdckdint.h>
+
 #include "controlplane/admin/http/admin_body.h"
 #include "controlplane/admin/routes/migration_routes_parts.h"
 #include "controlplane/placement/contract.h"
@@ -15,8 +17,7 @@ static bool read_amount(const json_t *array, uint32_t partition, uint64_t *amoun
 	const json_t *units = json_array_get(array, 1 + partition);
 
 	return unit > 0 && json_is_integer(units) &&
-	       !__builtin_mul_overflow(unit, json_integer_value(units), amount) &&
-	       *amount <= AMOUNT_MAX;
+	       !ckd_mul(amount, unit, json_integer_value(units)) && *amount <= AMOUNT_MAX;
 }
 
 static json_t *full_node_json(const struct restore_room *room)
