@@ -23,7 +23,8 @@ struct large_checks {
 	uint32_t open; /* partitions to be checked */
 	uint32_t next; /* whose turn it is */
 	uint32_t partition_count;
-	struct check checks[]; /* by the partition's number among those of the shard */
+	/* by the partition's number among those of the shard */
+	struct check checks[] __attribute__((counted_by(partition_count)));
 };
 
 struct large_checks *large_checks_create(uint32_t partition_count)

@@ -8,7 +8,7 @@
 struct member_offers {
 	struct node_instance instance;
 	uint32_t count; /* of versions; 0 = it offers nothing */
-	uint64_t versions[];
+	uint64_t versions[] __attribute__((counted_by(count)));
 };
 
 void gossip_offer(struct gossip *gossip, const uint64_t *versions)

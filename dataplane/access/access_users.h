@@ -76,7 +76,7 @@ struct users {
 	uint64_t serial;
 	uint32_t count;
 	uint32_t capacity;
-	struct user items[];
+	struct user items[] __attribute__((counted_by(capacity)));
 };
 
 /* Makes an empty set with room for USERS_MAX. NULL without memory. */

@@ -32,7 +32,7 @@ struct mailbox_grid {
 	size_t ring_size; /* bytes from one ring to the next */
 	uint8_t *
 		rings; /* worker_count x worker_count of them; plain memory, for memzones are few */
-	struct mailbox_doorbell doorbells[];
+	struct mailbox_doorbell doorbells[] __attribute__((counted_by(worker_count)));
 };
 
 static struct mailbox_ring *ring_of(const struct mailbox_grid *grid, uint32_t from, uint32_t to)

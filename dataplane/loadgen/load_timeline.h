@@ -31,7 +31,7 @@ struct timeline {
 	double seconds;
 	uint32_t count;
 	uint32_t capacity;
-	struct timeline_point points[];
+	struct timeline_point points[] __attribute__((counted_by(capacity)));
 };
 
 /* Creates a timeline for 'capacity' points, or returns NULL if there is no memory. The caller

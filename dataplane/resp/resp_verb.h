@@ -144,7 +144,7 @@ struct resp_dump {
 	uint32_t client_flags;
 	uint32_t size;
 	bool is_hash;
-	uint8_t bytes[];
+	uint8_t bytes[] __attribute__((counted_by(size)));
 };
 
 struct resp_action {

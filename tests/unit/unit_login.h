@@ -50,7 +50,7 @@ static inline void unit_set_users(struct core_shared *shared, struct grace_perio
 	require(client_seal_prepare(shared, period) == 0, "no memory");
 	memset(keys[0], first_key, sizeof(keys[0]));
 	memset(keys[1], second_key, sizeof(keys[1]));
-	users->count = count;
+	users->count = users->capacity = count;
 	users->serial = before ? before->users->serial + 1 : 1;
 	memcpy(users->items, list, count * sizeof(*list));
 	shared->access = client_access_create(unit_cipher(), users, keys[0], second_key ? 2 : 1);

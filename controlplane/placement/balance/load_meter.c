@@ -24,7 +24,7 @@ struct load_meter {
 	uint32_t rounds;
 	struct partition_set owned;
 	struct node_key hot_key;
-	struct reading readings[];
+	struct reading readings[] __attribute__((counted_by(partition_count)));
 };
 
 struct load_meter *load_meter_create(const struct dataplane *dataplane, uint32_t partition_count,
