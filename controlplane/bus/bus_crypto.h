@@ -46,7 +46,7 @@
 #define BUS_WINDOW_SIZE 1024u
 
 /* Why a message was refused. Only BUS_OK means that any byte of it can be believed. */
-enum bus_result {
+enum [[nodiscard]] bus_result {
 	BUS_OK,
 	BUS_TRUNCATED,     /* too short or too long, or not of this protocol at all */
 	BUS_WRONG_VERSION, /* another version of the bus protocol */

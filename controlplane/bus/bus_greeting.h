@@ -52,7 +52,7 @@ bool bus_peer_places_otherwise(const struct bus_peer *member, const struct bus_p
 			       char *detail);
 
 /* Why a node does not take part in a channel. Numbers are on the wire: never change one. */
-enum bus_refusal {
+enum [[nodiscard]] bus_refusal {
 	BUS_ACCEPTED = 0,
 	BUS_REFUSED_UNTRUSTED =
 		1,               /* the first message was not authentic: detail names the reason */

@@ -12,7 +12,7 @@
 #include "controlplane/membership/membership.h"
 
 /* A member gets the last verdict that applies to it. */
-enum member_verdict {
+enum [[nodiscard]] member_verdict {
 	MEMBER_VERDICT_SERVING,
 	/* It gives its partitions away, because it stops or leaves. */
 	MEMBER_VERDICT_LEAVING,

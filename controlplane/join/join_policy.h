@@ -23,7 +23,7 @@
 /* Addresses in cluster.join, with what its names resolve to. */
 #define JOIN_SEED_COUNT_MAX 16u
 
-enum join_verdict {
+enum [[nodiscard]] join_verdict {
 	JOIN_GO_ON,
 	JOIN_FOUND,   /* there is no cluster: found one */
 	JOIN_GIVE_UP, /* it is for the operator to change something; see reason */

@@ -721,7 +721,7 @@ static inline void front_slot_mark_large(struct front_slot *slot)
 /* Says what a refused command would have done to its key. Of several commands, the highest value
  * counts.
  */
-enum front_write {
+enum [[nodiscard]] front_write {
 	/* The command only reads, or what it writes depends on what the key has. */
 	FRONT_WRITE_DEPENDS,
 	/* The command replaces or deletes the value, whatever that was. */

@@ -82,7 +82,7 @@ struct front_value_user {
 	const uint8_t *key;
 };
 
-enum front_value_result {
+enum [[nodiscard]] front_value_result {
 	FRONT_VALUE_MOVING,
 	FRONT_VALUE_DONE,
 	FRONT_VALUE_ABSENT,

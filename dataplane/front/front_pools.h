@@ -64,7 +64,7 @@ enum front_kind {
 	FRONT_KINDS,
 };
 
-enum front_verdict {
+enum [[nodiscard]] front_verdict {
 	FRONT_GO,
 	FRONT_WAIT,
 	/* The allocation has waited for PROXY_DEADLINE_MS, or can never fit. */

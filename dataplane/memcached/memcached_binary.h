@@ -69,7 +69,7 @@ enum binary_opcode {
 	BINARY_GATKQ = 0x24,
 };
 
-enum binary_status {
+enum [[nodiscard]] binary_status {
 	BINARY_OK = 0x00,
 	BINARY_NOT_FOUND = 0x01,
 	BINARY_EXISTS = 0x02,

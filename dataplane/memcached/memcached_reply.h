@@ -10,7 +10,7 @@
 #include "dataplane/memcached/memcached_command.h"
 
 /* A result is the outcome of a command, from which each protocol makes its reply. */
-enum memcached_result {
+enum [[nodiscard]] memcached_result {
 	MEMCACHED_DONE,
 	/* There is no such item. */
 	MEMCACHED_ABSENT,

@@ -55,7 +55,7 @@ struct port_probe {
 #define PORT_PROBE_PASSES 3u
 #define PORT_PROBE_ROUNDS_LOST 20u
 
-enum port_probe_verdict {
+enum [[nodiscard]] port_probe_verdict {
 	/* The caller must send the probes that port_probe_wants() names, and look again. */
 	PORT_PROBE_GOES_ON,
 	/* Each worker that has a queue gets its packets there. */

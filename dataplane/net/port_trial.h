@@ -41,7 +41,7 @@ struct port_trial {
 	struct port_trial_counts last;
 };
 
-enum port_trial_verdict {
+enum [[nodiscard]] port_trial_verdict {
 	/* The caller must send a frame on trial->queue, and call port_trial_look() again. */
 	PORT_TRIAL_GOES_ON,
 	PORT_TRIAL_PASSED,

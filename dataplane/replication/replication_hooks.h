@@ -18,7 +18,7 @@
 
 /* ---- before a write ---- */
 
-enum write_admission {
+enum [[nodiscard]] write_admission {
 	WRITE_ADMITTED,
 	/* A stream is full, so the request is answered RETRY. */
 	WRITE_PUT_OFF,

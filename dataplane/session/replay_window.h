@@ -175,7 +175,7 @@ static inline void replay_count_in(struct replay_table *table, uint64_t *windows
 /* Dropping FORGOTTEN, EVICTED and OLD is the honest answer: the client reports UNKNOWN, since neither "done"
  * with a made-up reply nor "failed" would be true.
  */
-enum replay_verdict {
+enum [[nodiscard]] replay_verdict {
 	REPLAY_NEW,   /* never executed: execute, then commit or cancel the deduplication slot */
 	REPLAY_KNOWN, /* executed: answer what replay_reply_copy() gives, execute nothing */
 	REPLAY_IN_PROGRESS, /* a copy is being executed and will be answered: drop this one */

@@ -228,7 +228,7 @@ enum wire_count_mode {
 
 #define WIRE_KEY_SIZE_MAX 250u
 
-enum wire_status {
+enum [[nodiscard]] wire_status {
 	WIRE_OK = 0,
 	WIRE_NOT_FOUND = 1,
 	WIRE_EXISTS_ALREADY = 2,

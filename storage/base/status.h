@@ -6,7 +6,7 @@
 /* The numbers are those of enum wire_status (dataplane/wire/wire_format.h); request_execute.c asserts
  * it.
  */
-enum status {
+enum [[nodiscard]] status {
 	STATUS_OK = 0,
 	STATUS_NOT_FOUND = 1,
 	STATUS_EXISTS = 2,           /* ADD: the key is present */

@@ -44,7 +44,7 @@ struct index_section {
 };
 
 /* The steps of a change, which index.h explains. The housekeeper ends WANTED and UNUSED, and the owner ends the others. */
-enum index_step {
+enum [[nodiscard]] index_step {
 	INDEX_IDLE,
 	INDEX_WANTED,
 	INDEX_BUILT,

@@ -9,7 +9,7 @@
 /* The ends of the lines do not count, and may have as many bytes again. */
 #define HTTP_HEAD_SIZE_MAX (16u << 10)
 
-enum http_step {
+enum [[nodiscard]] http_step {
 	HTTP_STEP_MORE,
 	HTTP_STEP_HEAD, /* 'call' has all but the body; http_request_allow_body() must follow */
 	HTTP_STEP_FULL, /* the body is larger than was allowed; likewise */

@@ -34,7 +34,7 @@ struct start_watch {
 	uint64_t signal_ms;
 };
 
-enum start_action {
+enum [[nodiscard]] start_action {
 	START_GO_ON,
 	START_TELL,    /* the step takes long */
 	START_STOP,    /* a signal came: the start is not to go on */

@@ -56,7 +56,7 @@ enum sync_way {
 	SYNC_BY_CATCH_UP = 2,
 };
 
-enum trial_result { TRIAL_IS_OPEN, TRIAL_HAS_PASSED, TRIAL_IS_LATE };
+enum [[nodiscard]] trial_result { TRIAL_IS_OPEN, TRIAL_HAS_PASSED, TRIAL_IS_LATE };
 
 /* Limits and times of all jobs of a node; milliseconds end in _ms. */
 struct migration_options {

@@ -69,7 +69,7 @@
 	X(LOCAL_FULL, local_full, "a reply for the control thread, whose queue is full")           \
 	X(TX_FULL, tx_full, "a reply that the port had no room for")
 
-enum drop_reason {
+enum [[nodiscard]] drop_reason {
 	DROP_NONE, /* not dropped */
 #define DROP_REASON_ENUM(constant, name, help) DROP_##constant,
 	DROP_REASONS(DROP_REASON_ENUM)

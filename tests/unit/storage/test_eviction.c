@@ -209,7 +209,7 @@ static void write_new_keys(struct fixture *fixture, struct shard *const *shards,
 			/* even numbers are of partition 0, worker 0's */
 			fixture_batch_one(&one, &batch, &key,
 					  2 * (*number)++ + !shard_partition(one.shard, 0));
-			put_sized(&one, &batch, VALUE_SIZE);
+			(void)put_sized(&one, &batch, VALUE_SIZE);
 		}
 		for (uint32_t i = 0; i < shard_count; i++)
 			shard_background(shards[i], fixture->now_ms + round, FIXTURE_WORK_MAX);
@@ -723,7 +723,7 @@ static uint64_t hits_with_workers(uint32_t worker_count)
 		if (batch.items[0])
 			item_mark_used(batch.items[0]);
 		else
-			put_sized(&one, &batch, 400);
+			(void)put_sized(&one, &batch, 400);
 		for (uint32_t w = 0; i % 32 == 0 && w < worker_count; w++)
 			shard_background(shards[w], fixture.now_ms + i / 100, FIXTURE_WORK_MAX);
 		if (i % 32 == 0)
@@ -761,7 +761,7 @@ static void evict_under_batch(struct fixture *fixture, struct shard_batch *batch
 	}
 	shard_lookup(fixture->shard, batch);
 	for (uint32_t i = 0; i < 200; i++)
-		fixture_put(fixture, (*number)++, 1);
+		(void)fixture_put(fixture, (*number)++, 1);
 }
 
 /* Writes to, or removes, the key of an entry whose item was evicted. Returns whether that went
@@ -832,7 +832,7 @@ static bool soak_step(struct fixture *fixture, uint64_t *writes, uint64_t *rando
 	if (batch.items[0])
 		item_mark_used(batch.items[0]);
 	if (step % 4 == 0) {
-		shard_remove(fixture->shard, &batch, 0, &version);
+		(void)shard_remove(fixture->shard, &batch, 0, &version);
 		writes[number] = 0;
 	} else if (fixture_batch_put(fixture, &batch, 0, number, step, expires_at_ms) ==
 		   STATUS_OK) {

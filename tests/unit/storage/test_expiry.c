@@ -58,7 +58,7 @@ static void the_sweep_passes_items_that_live_for_months(void)
 	CU_ASSERT_EQUAL(count_due(&fixture, fixture.now_ms), 0);
 	for (uint64_t day = 1; day <= 400; day++) {
 		CU_ASSERT_EQUAL(count_due(&fixture, fixture.now_ms + day * day_ms), 1);
-		fixture_remove(&fixture, day);
+		(void)fixture_remove(&fixture, day);
 	}
 	fixture_close(&fixture);
 }

@@ -104,7 +104,7 @@ static struct shipped *move_while_writing(struct fixture *source)
 	}
 	CU_ASSERT_EQUAL(fixture_remove(source, 1), STATUS_OK);
 	for (uint32_t offset = 0; offset < 40000; offset += 1000)
-		large_put_piece(source, 2, 7, 50000, 1000, offset);
+		(void)large_put_piece(source, 2, 7, 50000, 1000, offset);
 	drain(export, shipped);
 	partition_end_export(partition);
 	unit_shipped_destroy(export);
@@ -219,7 +219,7 @@ static void a_partition_given_away_leaves_nothing(void)
 	open_fixture(&fixture, "source");
 	for (uint64_t i = 0; i < VALUES; i++)
 		write_large(&fixture, i, 1);
-	large_put_piece(&fixture, 2, 7, 50000, 1000, 0);
+	(void)large_put_piece(&fixture, 2, 7, 50000, 1000, 0);
 	partition_freeze(fixture_partition(&fixture));
 	while (!shard_drop_slice(fixture.shard, fixture_partition(&fixture), 8))
 		fixture_turn(&fixture);

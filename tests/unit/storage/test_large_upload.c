@@ -211,7 +211,7 @@ static void a_frozen_partition_keeps_its_parts(void)
 
 	open_fixture(&fixture);
 	for (uint32_t offset = 0; offset < TOTAL - PIECE; offset += PIECE)
-		put(&fixture, 1, offset);
+		(void)put(&fixture, 1, offset);
 	partition_freeze(fixture_partition(&fixture));
 	pass(&fixture, LARGE_UPLOAD_IDLE_MS + 1000);
 	CU_ASSERT_EQUAL(stats_of(&fixture).open, 0);

@@ -214,7 +214,7 @@ static void random_operations_match_a_model(void)
 	CU_ASSERT_EQUAL(wrong, 0);
 	CU_ASSERT_EQUAL(large_part_total(&fixture), parts_of(entries));
 	for (uint64_t i = 0; i < KEYS; i++)
-		fixture_remove(&fixture, i);
+		(void)fixture_remove(&fixture, i);
 	settle(&fixture);
 	shard_stats(fixture.shard, &stats);
 	CU_ASSERT_EQUAL(large_part_total(&fixture), 0);

@@ -39,10 +39,10 @@ static void an_empty_partition_has_digest_zero(void)
 	fixture_open(&fixture, &options);
 	CU_ASSERT_EQUAL(fixture_partition_stats(&fixture).digest, 0);
 	for (uint64_t number = 0; number < 50; number++)
-		fixture_put(&fixture, number, 1);
+		(void)fixture_put(&fixture, number, 1);
 	CU_ASSERT_NOT_EQUAL(fixture_partition_stats(&fixture).digest, 0);
 	for (uint64_t number = 0; number < 50; number++)
-		fixture_remove(&fixture, number);
+		(void)fixture_remove(&fixture, number);
 	CU_ASSERT_EQUAL(fixture_partition_stats(&fixture).digest, 0);
 	CU_ASSERT_EQUAL(fixture_partition_stats(&fixture).version_last, version_make(0, 100));
 	fixture_close(&fixture);
@@ -55,13 +55,13 @@ static void every_write_changes_it(void)
 	uint64_t before;
 
 	fixture_open(&fixture, &options);
-	fixture_put(&fixture, 1, 1);
+	(void)fixture_put(&fixture, 1, 1);
 	before = fixture_partition_stats(&fixture).digest;
-	fixture_put(&fixture, 2, 1);
+	(void)fixture_put(&fixture, 2, 1);
 	CU_ASSERT_NOT_EQUAL(fixture_partition_stats(&fixture).digest, before);
-	fixture_remove(&fixture, 2);
+	(void)fixture_remove(&fixture, 2);
 	CU_ASSERT_EQUAL(fixture_partition_stats(&fixture).digest, before);
-	fixture_put(&fixture, 1, 1); /* the same value: another write */
+	(void)fixture_put(&fixture, 1, 1); /* the same value: another write */
 	CU_ASSERT_NOT_EQUAL(fixture_partition_stats(&fixture).digest, before);
 	fixture_close(&fixture);
 }
@@ -87,14 +87,14 @@ static void it_follows_random_histories(void)
 		fixture_batch_one(&fixture, &batch, &key, number);
 		switch (unit_random(&random) % 4) {
 		case 0:
-			fixture_remove(&fixture, number);
+			(void)fixture_remove(&fixture, number);
 			break;
 		case 1:
-			fixture_batch_put(&fixture, &batch, 0, number, step,
-					  fixture.now_ms + unit_random(&random) % 5000);
+			(void)fixture_batch_put(&fixture, &batch, 0, number, step,
+						fixture.now_ms + unit_random(&random) % 5000);
 			break;
 		default:
-			fixture_batch_put(&fixture, &batch, 0, number, step, 0);
+			(void)fixture_batch_put(&fixture, &batch, 0, number, step, 0);
 			break;
 		}
 		fixture.now_ms += 2;

@@ -107,7 +107,7 @@ static struct partition *open_with(struct fixture *fixture, uint32_t keys, enum 
 
 	fixture_open(fixture, &options);
 	for (uint64_t number = 0; number < keys; number++) {
-		fixture_put(fixture, number, 1);
+		(void)fixture_put(fixture, number, 1);
 		fixture_turn(fixture);
 	}
 	return shard_partition(fixture->shard, 0);
@@ -180,13 +180,13 @@ static void writes_are_shipped_behind_the_cursor_only(void)
 
 	for (int i = 0; i < 5; i++)
 		unit_scan_next(partition, 1);
-	fixture_put(&fixture, 7, 2); /* slot 7: the scan's */
+	(void)fixture_put(&fixture, 7, 2); /* slot 7: the scan's */
 	CU_ASSERT_EQUAL(partition_export_shipped(partition), 0);
-	fixture_put(&fixture, 2, 2);
+	(void)fixture_put(&fixture, 2, 2);
 	CU_ASSERT_EQUAL(partition_export_shipped(partition), 1);
-	fixture_remove(&fixture, 3);
-	fixture_put(&fixture, 11, 1); /* takes slot 3 */
-	fixture_put(&fixture, 12, 1); /* a slot that the scan leaves out */
+	(void)fixture_remove(&fixture, 3);
+	(void)fixture_put(&fixture, 11, 1); /* takes slot 3 */
+	(void)fixture_put(&fixture, 12, 1); /* a slot that the scan leaves out */
 	CU_ASSERT_EQUAL(partition_export_shipped(partition), 4);
 
 	CU_ASSERT_TRUE_FATAL(unit_shipped_take(export, &record));
@@ -204,7 +204,7 @@ static void writes_are_shipped_behind_the_cursor_only(void)
 	CU_ASSERT_TRUE_FATAL(unit_shipped_take(export, &record));
 	CU_ASSERT_EQUAL(number_of(record.key), 12);
 	end(partition, export);
-	fixture_put(&fixture, 2, 3); /* nobody watches any more */
+	(void)fixture_put(&fixture, 2, 3); /* nobody watches any more */
 	fixture_close(&fixture);
 }
 
@@ -219,7 +219,7 @@ static void expiry_travels_and_the_sweep_is_shipped(void)
 	struct record record;
 
 	fixture_batch_one(&fixture, &batch, &key, 1);
-	fixture_batch_put(&fixture, &batch, 0, 1, 1, fixture.now_ms + 1000);
+	(void)fixture_batch_put(&fixture, &batch, 0, 1, 1, fixture.now_ms + 1000);
 	export = begin(partition);
 	item = unit_scan_next(partition, 10);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(item);
@@ -249,13 +249,13 @@ static void relocation_ships_nothing(void)
 	fixture_open(&fixture, &options);
 	partition = shard_partition(fixture.shard, 0);
 	for (uint64_t number = 0; number < 40000; number++)
-		fixture_put(&fixture, number, 1);
+		(void)fixture_put(&fixture, number, 1);
 	for (uint64_t number = 0; number < 40000; number += 2)
-		fixture_remove(&fixture, number);
+		(void)fixture_remove(&fixture, number);
 	export = begin(partition);
 	while (unit_scan_next(partition, UINT32_MAX))
 		;
-	fixture_put(&fixture, 1, 2);
+	(void)fixture_put(&fixture, 1, 2);
 	last = partition_export_shipped(partition);
 	CU_ASSERT_EQUAL(last, 1);
 	for (int i = 0; i < 5000; i++) {
@@ -288,8 +288,8 @@ static void a_frozen_partition_does_not_change_by_itself(void)
 		struct fixture_key key;
 
 		fixture_batch_one(&fixture, &batch, &key, number);
-		fixture_batch_put(&fixture, &batch, 0, number, 1,
-				  number / 2 % 2 ? fixture.now_ms + 3000 : 0);
+		(void)fixture_batch_put(&fixture, &batch, 0, number, 1,
+					number / 2 % 2 ? fixture.now_ms + 3000 : 0);
 		fixture_turn(&fixture);
 	}
 	partition_freeze(frozen);
@@ -298,7 +298,7 @@ static void a_frozen_partition_does_not_change_by_itself(void)
 	CU_ASSERT(before.items > 100);
 	for (uint64_t number = 2000; number < 32000; number++) {
 		if (fixture_key(&fixture, number, &(struct fixture_key){ { 0 } }).partition == 1)
-			fixture_put(&fixture, number, 2);
+			(void)fixture_put(&fixture, number, 2);
 		fixture.now_ms += 2;
 		fixture_turn(&fixture);
 	}
@@ -345,19 +345,20 @@ static void scan_and_deltas_are_the_partition(void)
 				copy_deltas(&copy, export);
 				break;
 			case 3:
-				fixture_remove(&fixture, number);
+				(void)fixture_remove(&fixture, number);
 				break;
 			case 4:
 				fixture_batch_one(&fixture, &batch, &key, number);
-				fixture_batch_put(&fixture, &batch, 0, number, 3,
-						  fixture.now_ms + unit_random(&random) % 500);
+				(void)fixture_batch_put(&fixture, &batch, 0, number, 3,
+							fixture.now_ms +
+								unit_random(&random) % 500);
 				break;
 			case 5:
 				fixture.now_ms += unit_random(&random) % 50;
 				fixture_turn(&fixture);
 				break;
 			default:
-				fixture_put(&fixture, number, 2);
+				(void)fixture_put(&fixture, number, 2);
 				break;
 			}
 		}
@@ -394,9 +395,9 @@ static void *write_until_stopped(void *context)
 		uint64_t number = unit_random(&owner->random) % KEYS;
 
 		if (unit_random(&owner->random) % 3 == 0)
-			fixture_remove(&owner->fixture, number);
+			(void)fixture_remove(&owner->fixture, number);
 		else
-			fixture_put(&owner->fixture, number, number);
+			(void)fixture_put(&owner->fixture, number, number);
 		shard_background(owner->fixture.shard, owner->fixture.now_ms, 16);
 		rcu_quiescent_state();
 	}
@@ -601,7 +602,7 @@ static void a_flush_ends_the_scan_and_every_write_is_shipped(void)
 	CU_ASSERT_EQUAL(shard_flush(fixture.shard, 0, 0), version_make(0, 11));
 	CU_ASSERT_TRUE(partition_export_is_done(partition));
 	CU_ASSERT_TRUE(partition_is_key_migrated(partition, 7));
-	fixture_put(&fixture, 7, 2);
+	(void)fixture_put(&fixture, 7, 2);
 	CU_ASSERT_EQUAL(partition_export_take(partition, GROUP_MAX, items), 0);
 	CU_ASSERT_EQUAL(partition_export_shipped(partition), 2);
 	record = next_shipped(export);
@@ -647,8 +648,8 @@ static void a_second_scan_finds_the_items_from_a_version_on_and_ships_every_remo
 	struct record record;
 
 	partition_begin_export(partition, &export->export, version_make(0, 9));
-	fixture_put(&fixture, 2, 2);
-	fixture_remove(&fixture, 4);
+	(void)fixture_put(&fixture, 2, 2);
+	(void)fixture_remove(&fixture, 4);
 	CU_ASSERT_EQUAL_FATAL(partition_export_take(partition, GROUP_MAX, items), 3);
 	CU_ASSERT_EQUAL(items[0]->version, version_make(0, 11));
 	CU_ASSERT_EQUAL(items[1]->version, version_make(0, 9));
@@ -671,7 +672,7 @@ static void *flush_before_the_cursor(void *context)
 	for (uint64_t i = 0; i < 200; i++) {
 		if (i == owner->random)
 			shard_flush(owner->fixture.shard, 0, 0);
-		fixture_put(&owner->fixture, KEYS - 1 - i * 7, 2);
+		(void)fixture_put(&owner->fixture, KEYS - 1 - i * 7, 2);
 	}
 	rcu_unregister_thread();
 	return NULL;

@@ -90,13 +90,13 @@ static void a_tombstone_outlives_older_records(void)
 	struct fixture fixture;
 
 	open_importing(&fixture);
-	apply(&fixture, 1, 5, true);
-	apply(&fixture, 1, 4, false);
-	apply(&fixture, 2, 6, false);
-	apply(&fixture, 2, 7, true);
-	apply(&fixture, 2, 6, false);
-	apply(&fixture, 3, 8, true);
-	apply(&fixture, 3, 9, false);
+	(void)apply(&fixture, 1, 5, true);
+	(void)apply(&fixture, 1, 4, false);
+	(void)apply(&fixture, 2, 6, false);
+	(void)apply(&fixture, 2, 7, true);
+	(void)apply(&fixture, 2, 6, false);
+	(void)apply(&fixture, 3, 8, true);
+	(void)apply(&fixture, 3, 9, false);
 	CU_ASSERT_PTR_NULL(visible(&fixture, 1));
 	CU_ASSERT_PTR_NULL(visible(&fixture, 2));
 	CU_ASSERT_PTR_NOT_NULL(visible(&fixture, 3));
@@ -116,7 +116,7 @@ static void tombstones_are_gone_soon_after_the_import(void)
 
 	open_importing(&fixture);
 	for (uint64_t number = 0; number < 300; number++)
-		apply(&fixture, number, 10 + number, number % 3 == 0);
+		(void)apply(&fixture, number, 10 + number, number % 3 == 0);
 	partition_finalize_import(fixture_partition(&fixture), 2, 400);
 	CU_ASSERT_EQUAL(fixture_partition_stats(&fixture).tombstones, 100);
 	CU_ASSERT_EQUAL(fixture_put(&fixture, 0, 1), STATUS_OK); /* over a tombstone */
@@ -147,7 +147,7 @@ static void a_new_epoch_begins_at_the_sequence_of_this_life(void)
 	open_importing(&fixture);
 	partition_set_sequence_first(fixture_partition(&fixture), 5000);
 	partition_finalize_import(fixture_partition(&fixture), 8, version_make(7, 250));
-	fixture_put(&fixture, 1, 1);
+	(void)fixture_put(&fixture, 1, 1);
 	CU_ASSERT_EQUAL(fixture_get(&fixture, 1)->version, version_make(8, 5001));
 	fixture_close(&fixture);
 }
@@ -158,12 +158,12 @@ static void versions_go_on_above_the_highest(void)
 
 	open_importing(&fixture);
 	CU_ASSERT_TRUE(partition_is_importing(fixture_partition(&fixture)));
-	apply(&fixture, 1, version_make(7, 100), false);
+	(void)apply(&fixture, 1, version_make(7, 100), false);
 	partition_finalize_import(fixture_partition(&fixture), 7, version_make(7, 250));
 	CU_ASSERT_FALSE(partition_is_importing(fixture_partition(&fixture)));
 	CU_ASSERT_FALSE(partition_is_frozen(fixture_partition(&fixture)));
 	CU_ASSERT_EQUAL(partition_epoch(fixture_partition(&fixture)), 7);
-	fixture_put(&fixture, 1, 1);
+	(void)fixture_put(&fixture, 1, 1);
 	CU_ASSERT_EQUAL(fixture_get(&fixture, 1)->version, version_make(7, 251));
 	fixture_close(&fixture);
 }
@@ -268,7 +268,7 @@ static void discarding_a_handed_over_partition_ships_nothing(void)
 
 	fixture_open(&fixture, &options);
 	for (uint64_t number = 0; number < 500; number++)
-		fixture_put(&fixture, number, 1);
+		(void)fixture_put(&fixture, number, 1);
 	export = unit_shipped_create();
 	partition_begin_export(fixture_partition(&fixture), &export->export, 0);
 	while (unit_scan_next(fixture_partition(&fixture), UINT32_MAX))
@@ -343,15 +343,15 @@ static void a_flush_takes_what_is_older_and_refuses_it_later(void)
 
 	open_importing(&fixture);
 	for (uint64_t number = 0; number < 200; number++)
-		apply(&fixture, number, 10 + number, number % 10 == 0);
+		(void)apply(&fixture, number, 10 + number, number % 10 == 0);
 	CU_ASSERT_FALSE(apply_flush(&fixture, 110, 0, 64));
 	CU_ASSERT_FALSE(apply_flush(&fixture, 110, 0, 64));
 	CU_ASSERT_FALSE(apply_flush(&fixture, 110, 0, 64));
 	CU_ASSERT_TRUE(apply_flush(&fixture, 110, 0, 64));
 	CU_ASSERT_EQUAL(fixture_partition_stats(&fixture).items, 90);
 	CU_ASSERT_EQUAL(fixture_partition_stats(&fixture).tombstones, 9);
-	apply(&fixture, 5, 15, false);
-	apply(&fixture, 6, 300, false);
+	(void)apply(&fixture, 5, 15, false);
+	(void)apply(&fixture, 6, 300, false);
 	CU_ASSERT_PTR_NULL(visible(&fixture, 5));
 	CU_ASSERT_PTR_NOT_NULL(visible(&fixture, 6));
 	CU_ASSERT_TRUE(apply_flush(&fixture, 301, fixture.now_ms + 50, 1));
@@ -377,7 +377,7 @@ static void an_import_evicts_others_only(void)
 
 	fixture_open(&fixture, &options);
 	for (uint64_t number = 1; number < 16000; number += 2) {
-		fixture_put(&fixture, number, 1);
+		(void)fixture_put(&fixture, number, 1);
 		fixture_turn(&fixture);
 	}
 	partition_begin_import(fixture_partition(&fixture));

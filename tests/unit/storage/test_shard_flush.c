@@ -105,7 +105,7 @@ static void a_flush_to_come_takes_what_is_written_until_then(void)
 	open_with_keys(&fixture, 1);
 	shard_flush(fixture.shard, 0, fixture.now_ms + 100);
 	fixture.now_ms += 99;
-	fixture_put(&fixture, 1, 2);
+	(void)fixture_put(&fixture, 1, 2);
 	fixture_turn(&fixture);
 	CU_ASSERT_EQUAL(count_present(&fixture), KEYS);
 	fixture.now_ms++;
@@ -113,7 +113,7 @@ static void a_flush_to_come_takes_what_is_written_until_then(void)
 	CU_ASSERT_EQUAL(fixture_items(&fixture), KEYS);
 	shard_flush_due(fixture.shard, fixture.now_ms);
 	CU_ASSERT_EQUAL(fixture_items(&fixture), 0);
-	fixture_put(&fixture, 1, 3);
+	(void)fixture_put(&fixture, 1, 3);
 	CU_ASSERT_EQUAL(count_present(&fixture), 1);
 	sweep(&fixture);
 	CU_ASSERT_EQUAL(count_present(&fixture), 1);
@@ -127,7 +127,7 @@ static void the_newest_flush_counts(void)
 	open_with_keys(&fixture, 1);
 	shard_flush(fixture.shard, 0, fixture.now_ms + 100);
 	shard_flush(fixture.shard, 0, 0);
-	fixture_put(&fixture, 1, 2);
+	(void)fixture_put(&fixture, 1, 2);
 	fixture.now_ms += 200;
 	fixture_turn(&fixture);
 	CU_ASSERT_TRUE(is_present(&fixture, 1)); /* the first was replaced */
@@ -205,7 +205,7 @@ static void counts_are_those_of_a_model(void)
 				is_there[i] &=
 					fixture_key(&fixture, i, &key).partition != partition;
 		} else if (kind < 300 && is_present(&fixture, number)) {
-			fixture_remove(&fixture, number);
+			(void)fixture_remove(&fixture, number);
 			is_there[number] = 0;
 		} else if (kind < 900) {
 			is_there[number] |= fixture_put(&fixture, number, 1) == STATUS_OK;
@@ -248,7 +248,7 @@ static void a_dropped_partition_forgets_its_flushes(void)
 
 	open_with_keys(&fixture, 1);
 	shard_flush(fixture.shard, 0, 0);
-	fixture_put(&fixture, 1, 2);
+	(void)fixture_put(&fixture, 1, 2);
 	shard_flush(fixture.shard, 0, fixture.now_ms + 10);
 	while (!shard_drop_slice(fixture.shard, fixture_partition(&fixture), 100))
 		;

@@ -239,7 +239,7 @@ static void write_for_a_while(struct world *world)
 		uint64_t number = unit_random(&random) % range;
 
 		if (number >= PERMANENT && unit_random(&random) % 4 == 0)
-			fixture_remove(fixture, number);
+			(void)fixture_remove(fixture, number);
 		else
 			put(fixture, number, step);
 		if (step % 4096 == 0 &&
@@ -265,7 +265,7 @@ static void flood_and_shrink(struct world *world)
 		if (step < FLOOD_KEYS)
 			put(fixture, PERMANENT + step, step);
 		else
-			fixture_remove(fixture, PERMANENT + step - FLOOD_KEYS);
+			(void)fixture_remove(fixture, PERMANENT + step - FLOOD_KEYS);
 		if (step % 16 == 0)
 			end_turn(world);
 	}

@@ -170,7 +170,7 @@ static void test_a_restarted_sender_is_heard(void)
 	struct bus_crypto *b = create("prod", 1, 0, 20);
 
 	for (uint32_t i = 0; i < 5000; i++)
-		pass(a, b);
+		(void)pass(a, b);
 	CU_ASSERT_EQUAL(pass(restarted, b), BUS_OK);
 	bus_crypto_destroy(a);
 	bus_crypto_destroy(restarted);

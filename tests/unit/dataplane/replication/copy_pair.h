@@ -350,8 +350,8 @@ static inline void put(struct pair *pair, uint64_t number)
 	struct fixture_key key;
 
 	fixture_batch_one(&pair->owner, &batch, &key, number);
-	fixture_batch_put(&pair->owner, &batch, 0, number, ++pair->writes,
-			  chance(pair, 4) ? 0 : pair->owner.now_ms + chance(pair, 3000));
+	(void)fixture_batch_put(&pair->owner, &batch, 0, number, ++pair->writes,
+				chance(pair, 4) ? 0 : pair->owner.now_ms + chance(pair, 3000));
 }
 
 /* The same value with another expiry and other client flags, and every other time with extended
@@ -418,7 +418,7 @@ static inline void happen(struct pair *pair)
 	else if (what < 750)
 		touch(pair, number);
 	else if (what < 980)
-		fixture_remove(&pair->owner, number);
+		(void)fixture_remove(&pair->owner, number);
 	else if (what < 995)
 		upload(pair, number);
 	else

@@ -32,7 +32,8 @@ static void a_copy_keeps_what_has_expired_by_its_own_clock(void)
 	for (uint32_t p = 0; p < PARTITIONS; p++)
 		open_copy(pair, p);
 	fixture_batch_one(&pair->owner, &batch, &key, 0);
-	fixture_batch_put(&pair->owner, &batch, 0, 0, 1, pair->owner.now_ms + 3 * EXPIRY_ROUND_MS);
+	(void)fixture_batch_put(&pair->owner, &batch, 0, 0, 1,
+				pair->owner.now_ms + 3 * EXPIRY_ROUND_MS);
 	settle(pair);
 	pair->other.now_ms += 3 * EXPIRY_ROUND_MS;
 	for (uint32_t ms = 0; ms < 2 * EXPIRY_ROUND_MS; ms++)
@@ -216,7 +217,7 @@ static uint64_t fill_backup(struct pair *pair)
 		open_copy(pair, p);
 	while (!(pair->copied.flags & WIRE_COPIED_FULL) && pair->refusals == 0 && number < 300000) {
 		for (uint32_t i = 0; i < 16; i++)
-			fixture_put(&pair->owner, ++number, 0);
+			(void)fixture_put(&pair->owner, ++number, 0);
 		travel(pair);
 		pass_time(pair, 1);
 	}
@@ -232,7 +233,7 @@ static void a_backup_says_in_time_that_it_is_full(void)
 	uint64_t number = fill_backup(pair);
 
 	while (replication_stream_room(pair->stream) > 0)
-		fixture_put(&pair->owner, ++number, 0);
+		(void)fixture_put(&pair->owner, ++number, 0);
 	settle(pair);
 	CU_ASSERT_EQUAL(pair->refusals, 0);
 	for (uint32_t p = 0; p < PARTITIONS; p++)
@@ -398,7 +399,7 @@ static void an_owner_evicts_for_a_full_backup(void)
 		bool is_copied =
 			fixture_partition_of(&number, sizeof(number), PARTITIONS) < PARTITIONS / 2;
 
-		fixture_put(is_copied ? &pair->owner : &pair->other, number, 0);
+		(void)fixture_put(is_copied ? &pair->owner : &pair->other, number, 0);
 		if (number % 16 != 0)
 			continue;
 		travel(pair);
@@ -429,7 +430,7 @@ static void batches_wait_until_the_owner_has_evicted(void)
 		bool is_copied =
 			fixture_partition_of(&number, sizeof(number), PARTITIONS) < PARTITIONS / 2;
 
-		fixture_put(is_copied ? &pair->owner : &pair->other, number, 0);
+		(void)fixture_put(is_copied ? &pair->owner : &pair->other, number, 0);
 		if (number % 16 == 0) {
 			travel(pair);
 			pass_time(pair, 1);
@@ -459,7 +460,7 @@ static void batches_wait_also_after_a_pause_of_the_owner(void)
 		bool is_copied =
 			fixture_partition_of(&number, sizeof(number), PARTITIONS) < PARTITIONS / 2;
 
-		fixture_put(is_copied ? &pair->owner : &pair->other, number, 0);
+		(void)fixture_put(is_copied ? &pair->owner : &pair->other, number, 0);
 		if (number % 16 != 0)
 			continue;
 		travel(pair);
@@ -589,10 +590,10 @@ static void a_malformed_copy_leaves_the_writes_before_it(void)
 		open_copy(pair, p);
 	settle(pair);
 	done = pair->copied.number;
-	fixture_put(&pair->owner, 0, 0);
+	(void)fixture_put(&pair->owner, 0, 0);
 	depart(pair);
-	fixture_put(&pair->owner, 1, 0);
-	fixture_put(&pair->owner, 2, 0);
+	(void)fixture_put(&pair->owner, 1, 0);
+	(void)fixture_put(&pair->owner, 2, 0);
 	depart(pair);
 	pair->flights[1].size--;
 	travel(pair);
@@ -672,7 +673,7 @@ static void a_difference_is_found(void)
 	CU_ASSERT_EQUAL(pair->refusals, 0);
 	for (uint64_t number = 0; number < KEYS; number++) {
 		if (fixture_partition_of(&number, sizeof(number), PARTITIONS) == 0)
-			fixture_remove(&pair->other, number);
+			(void)fixture_remove(&pair->other, number);
 	}
 	replication_feed_check(&pair->feeds[0]);
 	settle(pair);
@@ -775,7 +776,7 @@ static void what_had_expired_does_not_come_back(void)
 	pair->other.now_ms -= 3000;
 	open_copy(pair, 0);
 	fixture_batch_one(&pair->owner, &batch, &key, number);
-	fixture_batch_put(&pair->owner, &batch, 0, number, 1, pair->owner.now_ms + 1000);
+	(void)fixture_batch_put(&pair->owner, &batch, 0, number, 1, pair->owner.now_ms + 1000);
 	pass_time(pair, 1500);
 	replication_stream_ask(pair->stream, pair->turn);
 	settle(pair);
@@ -789,7 +790,7 @@ static void what_had_expired_does_not_come_back(void)
 	CU_ASSERT_TRUE(shard_may_be_flushed(shard, now_ms));
 	CU_ASSERT_TRUE(shard_is_flushed(shard, 0, fixture_get(&pair->other, number), now_ms));
 	fixture_batch_one(&pair->other, &batch, &key, other_number);
-	fixture_batch_put(&pair->other, &batch, 0, other_number, 1, now_ms + 1000);
+	(void)fixture_batch_put(&pair->other, &batch, 0, other_number, 1, now_ms + 1000);
 	CU_ASSERT_FALSE(
 		shard_is_flushed(shard, 0, fixture_get(&pair->other, other_number), now_ms));
 	pass_time(pair, 4000);

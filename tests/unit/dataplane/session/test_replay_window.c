@@ -543,7 +543,7 @@ static void a_binding_ends_with_its_slot_or_is_taken_back(void)
 	struct dedup_slot dedup_slot, newer, found;
 	uint8_t reply[8] = { 0 };
 
-	begin(table, 9, &dedup_slot);
+	(void)begin(table, 9, &dedup_slot);
 	replay_bind(table, dedup_slot, &there);
 	replay_cancel(table, dedup_slot);
 	CU_ASSERT_EQUAL(begin(table, 9, &dedup_slot), REPLAY_NEW);

@@ -431,7 +431,7 @@ static void a_backup_gets_a_table_beyond_the_limit(void)
 	count = fill(&fixture, 0, 100000);
 	CU_ASSERT(count > CAPACITY(14) / 8 * 7 && count < CAPACITY(14));
 	for (uint64_t key = count; key < 20000; key++)
-		fixture_put(&fixture, key, 0);
+		(void)fixture_put(&fixture, key, 0);
 	/* Ordinary writes have left some places in each table. */
 	index_allow_overdraft(fixture.shard->index, true);
 	for (uint64_t key = 20000; key < 20100; key++)

@@ -119,9 +119,9 @@ static void flushed_items_are_gone(void)
 
 	open_fixture(&fixture);
 	for (uint64_t i = 0; i < 100; i++)
-		fixture_put(&fixture, i, 1);
+		(void)fixture_put(&fixture, i, 1);
 	shard_flush(fixture.shard, 0, 0);
-	fixture_put(&fixture, 7, 2);
+	(void)fixture_put(&fixture, 7, 2);
 	scan(&fixture, &seen, NULL);
 	CU_ASSERT_EQUAL(seen.records, 1);
 	CU_ASSERT_EQUAL(seen.count[7], 1);
@@ -136,9 +136,9 @@ static void write_meanwhile(struct fixture *fixture)
 		uint64_t number = unit_random(&random) % 1000;
 
 		if (number % 2 != 0 && fixture_get(fixture, number))
-			fixture_remove(fixture, number);
+			(void)fixture_remove(fixture, number);
 		else
-			fixture_put(fixture, number, write++);
+			(void)fixture_put(fixture, number, write++);
 	}
 	fixture_turn(fixture);
 }
@@ -151,7 +151,7 @@ static void a_key_that_is_there_all_the_time_is_found(void)
 
 	open_fixture(&fixture);
 	for (uint64_t i = 0; i < 1000; i++)
-		fixture_put(&fixture, i, 1);
+		(void)fixture_put(&fixture, i, 1);
 	scan(&fixture, &seen, write_meanwhile);
 	for (uint64_t i = 0; i < 1000; i += 2)
 		CU_ASSERT_EQUAL(seen.count[i], 1);
@@ -176,7 +176,7 @@ static void a_large_value_is_whole_though_it_is_overwritten(void)
 	open_fixture(&fixture);
 	for (uint64_t i = 0; i < 10; i++)
 		CU_ASSERT_EQUAL(large_put(&fixture, i, 1, LARGE_SIZE, 0, &random), STATUS_OK);
-	fixture_put(&fixture, 11, 1);
+	(void)fixture_put(&fixture, 11, 1);
 	scan(&fixture, &seen, overwrite_large);
 	CU_ASSERT_EQUAL(seen.records, 11);
 	CU_ASSERT_EQUAL(seen.large, 10);
