@@ -70,6 +70,20 @@ test_everything_that_is_installed_can_be_removed() {
 	expect_equal "what is left of a changed configuration" "$(find "$root" ! -type d)" "$root/etc/godwit/godwitd.yaml"
 }
 
+test_the_programs_and_libraries_are_hardened() {
+	local file
+	skip_when_sanitized
+	! nm "$GODWITD" | grep -q __gcov || skip "built with counters"
+	for file in godwitd godwitctl godwit-bench libgodwit.so libgodwit-tls.so; do
+		readelf --wide --file-header --program-headers --dynamic --dyn-syms "$BUILD/$file" >"$WORK/elf"
+		grep -q 'Type: *DYN' "$WORK/elf" || fail "$file is not position independent"
+		grep -q GNU_RELRO "$WORK/elf" && grep -q BIND_NOW "$WORK/elf" || fail "the relocations of $file stay writable"
+		grep -q 'GNU_STACK.* RW ' "$WORK/elf" || fail "$file has an executable stack"
+		grep -q __stack_chk_fail "$WORK/elf" || fail "$file has no stack canaries"
+		[ "${OPT:-}" = -O0 ] || grep -qE ' __[a-z_]+_chk@' "$WORK/elf" || fail "$file was built without _FORTIFY_SOURCE"
+	done
+}
+
 # as_user COMMAND...: as nobody in $WORK/clone, which has the scripts and this build's programs.
 as_user() {
 	env -i -C "$WORK/clone" PATH="$WORK/fakes:/usr/bin:/bin" setpriv --reuid=65534 --regid=65534 --clear-groups "$@"
