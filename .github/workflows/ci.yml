@@ -29,19 +29,10 @@ jobs:
           fetch-depth: 0 # `make lint` asks the history which files are new, and the tests build earlier releases
       - name: Let root use the checkout of the runner's user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Install GCC 16, which Debian lacks
-        uses: mamba-org/setup-micromamba@v2
-        with:
-          environment-name: gcc
-          create-args: -c conda-forge gcc=16
-          init-shell: none
-      - name: Let it use Debian's headers and libraries
-        run: |
-          printf '#!/bin/sh\nexec %s/envs/gcc/bin/gcc --sysroot=/ "$@"\n' "$MAMBA_ROOT_PREFIX" >/usr/local/bin/gcc
-          chmod 755 /usr/local/bin/gcc
+      - uses: ./.github/actions/gcc-16
       - run: .ci/run
 
-  # Lint's verdicts go by the versions of Debian 12's tools, so Debian 13 builds with its own two compilers, and runs the demo.
+  # Lint's verdicts go by the versions of Debian 12's tools, so Debian 13 only runs the demo. That installs clang 22, and builds with it.
   debian-13:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -49,13 +40,12 @@ jobs:
       image: debian:13
       options: --privileged
     steps:
-      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates clang git make
+      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: make CC=gcc demo
-      - run: make CC=clang BUILD=build/clang
+      - run: make demo
 
-  # These systems build and run the unit tests. Their own compilers may warn of more, which is no error here.
+  # These systems build and run the unit tests. Their headers may cause more warnings, which are no errors here.
   other-systems:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -65,10 +55,11 @@ jobs:
         include:
           - image: ubuntu:24.04
             prepare: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make
-          - image: fedora:43
-            prepare: dnf install -y git-core make
+          - image: fedora:44
+            prepare: dnf install -y gcc git-core make
+            has-gcc-16: true
           - image: almalinux:10 # a rebuild of RHEL that needs no subscription
-            prepare: dnf install -y dnf-plugins-core epel-release git-core make && dnf config-manager --set-enabled crb
+            prepare: dnf install -y dnf-plugins-core epel-release bzip2 git-core make tar && dnf config-manager --set-enabled crb
     container:
       image: ${{ matrix.image }}
       options: --privileged
@@ -76,5 +67,7 @@ jobs:
       - run: ${{ matrix.prepare }}
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - if: ${{ !matrix.has-gcc-16 }}
+        uses: ./.github/actions/gcc-16
       - run: make deps
-      - run: make CC=gcc WERROR= install unit
+      - run: make WERROR= install unit

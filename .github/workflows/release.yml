@@ -34,6 +34,7 @@ jobs:
       - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make python3-venv
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: ./.github/actions/gcc-16
       - run: make deb
       - name: Give the packages of each Debian names of their own
         env:
