@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Builds the wheel that `pip install dataplane/client/python` installs: the package, and the libgodwit of this tree in it.
 
-This is a build backend by PEP 517. It needs make and a C compiler, and no other Python package.
+This is a build backend by PEP 517. It needs make and GCC 16 or clang 22, and no other Python package.
 """
 import base64
 import hashlib
