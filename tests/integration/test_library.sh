@@ -164,6 +164,15 @@ test_programs_outside_the_tree_build_and_run() {
 	node_stop a
 }
 
+# The library is written in C23, but its users may have an old compiler. The tests' PATH has Debian's gcc first.
+test_the_public_headers_are_c99() {
+	local header
+	for header in client/godwit.h client_tls/godwit_tls.h; do
+		gcc -std=c99 -pedantic -Wall -Wextra -Werror -fsyntax-only -I"$TOP/dataplane/client" -xc "$TOP/dataplane/$header" \
+			>"$WORK/output" 2>&1 || fail "$header is not C99"
+	done
+}
+
 # All of libc in the program as well: nothing of the shared library is needed at run time.
 test_a_whole_static_program_runs() {
 	install_library /usr

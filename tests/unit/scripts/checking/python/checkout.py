@@ -18,7 +18,7 @@ class Checkout(unittest.TestCase):
     def setUp(self):
         self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         shutil.copytree(TOP / "scripts/checking", self.top / "scripts/checking")
-        for name in ("verify", "stage-key", "run-tests", "run-units", "return-build", "environment", "help.sh"):
+        for name in ("verify", "stage-key", "run-tests", "run-units", "return-build", "environment", "compiler", "help.sh"):
             shutil.copy(TOP / "scripts" / name, self.top / "scripts")
         for name, text in self.FILES.items():
             (self.top / name).parent.mkdir(parents=True, exist_ok=True)
