@@ -271,8 +271,10 @@ static off_t open_locked(struct state_file *file, const char *path)
 	struct stat status;
 
 	file->fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0600);
-	if (file->fd < 0 || fstat(file->fd, &status) != 0)
+	if (file->fd < 0 || fstat(file->fd, &status) != 0) {
+		assert(errno > 0);
 		return -errno;
+	}
 	if (!S_ISREG(status.st_mode))
 		return -EINVAL;
 	if (flock(file->fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)

@@ -746,13 +746,14 @@ uint8_t *table_state_append_gossip(uint8_t *bytes, size_t *size, const uint8_t *
 				   size_t gossip_size)
 {
 	Godwit__TableState message;
+	uint8_t *grown;
 
 	godwit__table_state__init(&message);
 	message.gossip_state = (ProtobufCBinaryData){ gossip_size, (uint8_t *)(uintptr_t)gossip };
-	bytes = realloc(bytes, *size + godwit__table_state__get_packed_size(&message));
-	if (bytes)
-		*size += godwit__table_state__pack(&message, bytes + *size);
-	return bytes;
+	grown = realloc(bytes, *size + godwit__table_state__get_packed_size(&message));
+	if (grown)
+		*size += godwit__table_state__pack(&message, grown + *size);
+	return grown;
 }
 
 uint8_t *table_state_copy_gossip(const uint8_t *bytes, size_t size, size_t *gossip_size)

@@ -38,6 +38,7 @@ static int find_copy(const char *name, int after)
 		char link[NAME_SIZE] = "";
 
 		if (fd > after &&
+		    /* NOLINTNEXTLINE(clang-analyzer-unix.StdCLibraryFunctions): dirfd() cannot fail here. */
 		    readlinkat(dirfd(folder), entry->d_name, link, NAME_SIZE - 1) > 0 &&
 		    strncmp(link, name, strlen(name)) == 0)
 			found = fd;

@@ -32,8 +32,8 @@ static uint8_t *write_encoded(uint8_t *at, const uint8_t *key, uint32_t size)
 			continue;
 		}
 		*at++ = '%';
-		*at++ = (uint8_t) "0123456789ABCDEF"[byte >> 4];
-		*at++ = (uint8_t) "0123456789ABCDEF"[byte & 15];
+		*at++ = (uint8_t)"0123456789ABCDEF"[byte >> 4];
+		*at++ = (uint8_t)"0123456789ABCDEF"[byte & 15];
 	}
 	return at;
 }

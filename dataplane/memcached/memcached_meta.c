@@ -134,6 +134,8 @@ static const char *read_numbers(struct memcached_command *command, char letter,
 	case 'E':
 		is_good = memcached_read_u64(token, &command->meta_flags.new_cas);
 		break;
+	default:
+		break;
 	}
 	return is_good ? NULL : BAD_TOKEN;
 }

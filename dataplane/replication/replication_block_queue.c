@@ -29,6 +29,7 @@ static struct block *take(struct block_stack *stack)
 {
 	struct block *block = stack->top;
 
+	assert(block);
 	stack->top = block->next;
 	stack->count--;
 	block->next = NULL;

@@ -118,6 +118,7 @@ static struct resp_reply range_of(struct resp_working_copy *working, int64_t fir
 		    working,
 		    (struct wire_transfer_range){ (uint32_t)first, (uint32_t)(last - first + 1) }))
 		return resp_no_memory();
+	/* NOLINTNEXTLINE(clang-analyzer-core.NullPointerArithm): a missing value has an empty range. */
 	return resp_string(value.at + first, (size_t)(last - first + 1));
 }
 

@@ -29,6 +29,7 @@ struct resp_reply resp_line(struct front_host *host, enum resp_kind kind, const 
 	reply = resp_string(text, strlen(text));
 	if (resp_reply_keep(host, &reply))
 		reply.kind = (uint8_t)kind;
+	/* NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): resp_reply_keep() has copied or dropped 'text'. */
 	return reply;
 }
 

@@ -27,7 +27,7 @@ static inline void wire_set_ttl(struct wire_request_op *op, uint64_t ttl_ms)
 {
 	const struct wire_ttl ttl = wire_ttl_of(ttl_ms);
 
-	op->flags &= (uint8_t) ~(WIRE_HAS_DATE | WIRE_TTL_SECONDS);
+	op->flags &= (uint8_t)~(WIRE_HAS_DATE | WIRE_TTL_SECONDS);
 	op->flags |= WIRE_HAS_TTL | (ttl.is_seconds ? WIRE_TTL_SECONDS : 0);
 	op->ttl_ms = ttl.count;
 }

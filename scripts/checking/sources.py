@@ -84,7 +84,8 @@ def used_by(path: str, folders: tuple[str, ...]) -> list[str]:
         names.add(os.path.basename(os.path.dirname(path)))
         return [other for other in all_files()
                 if other.endswith(".py") and os.path.basename(other[:-3].removesuffix("/__init__")) in names]
-    return headers_named(re.findall(r'^[ \t]*#\s*(?:include|include_next|embed)\s*["<]([^">]+)', text, re.M), (os.path.dirname(path), *folders))
+    named = re.findall(r'^[ \t]*#\s*(?:include(?:_next)?|embed)\s*["<]([^">]+)', text, re.M)
+    return headers_named(named, (os.path.dirname(path), *folders))
 
 
 def inputs_of(paths: Iterable[str], folders: tuple[str, ...] = ()) -> set[str]:

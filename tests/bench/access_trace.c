@@ -160,7 +160,9 @@ void access_trace_print(FILE *file, uint64_t operations)
 /* ---- what gcc calls ---- */
 
 #pragma GCC diagnostic ignored "-Wmissing-prototypes"
+#ifndef __clang__ /* Lint reads this file too. */
 #pragma GCC diagnostic ignored "-Wbuiltin-declaration-mismatch"
+#endif
 
 void __tsan_init(void)
 {

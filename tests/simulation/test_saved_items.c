@@ -190,7 +190,7 @@ static void crash_both_and_start_target(struct sim *sim)
 static void the_power_fails_at_any_moment_of_a_change(void)
 {
 	static const uint64_t pauses_us[] = { 300000, 1200000, 2300000 };
-	static void (*const changes[])(struct sim * sim) = { move, join, leave, stop };
+	static void (*const changes[])(struct sim *sim) = { move, join, leave, stop };
 
 	for (uint32_t i = 0; i < RTE_DIM(changes) * RTE_DIM(pauses_us); i++) {
 		const struct scene scene = { changes[i % RTE_DIM(changes)], crash_all,

@@ -2,6 +2,7 @@
 /* From slots to JSON. */
 #include "controlplane/admin/routes/key_page.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -78,6 +79,7 @@ static int add(struct sink *sink, const struct item *item, uint64_t now_ms)
 
 	if (sink->keys)
 		return add_key(sink->keys, item, now_ms);
+	assert(sink->packed);
 	sink->packed_size =
 		(size_t)(key_pack_write(sink->packed + sink->packed_size, &entry) - sink->packed);
 	return 0;

@@ -92,9 +92,8 @@ json_t *hot_keys_json(const struct request_log *log, const struct cluster_table 
 
 static json_t *tcp_client_json(const struct front_client *client)
 {
-	static const char *const secrets[] = {
-		[FRONT_SECRET_NEWEST] = "newest", [FRONT_SECRET_OLD] = "old"
-	};
+	static const char *const secrets[] = { [FRONT_SECRET_NEWEST] = "newest",
+					       [FRONT_SECRET_OLD] = "old" };
 	char text[FRONT_CLIENT_TEXT_SIZE];
 	json_t *object = json_pack(
 		"{ss ss si sI sI}", "address", front_client_text(client->address, text), "protocol",
@@ -194,7 +193,7 @@ struct sorting {
 	struct sorted {
 		double by;
 		json_t *object; /* borrowed */
-	} * objects;
+	} *objects;
 };
 
 static int compare(const void *a, const void *b)

@@ -95,6 +95,7 @@ static uint32_t read_sockets(const char *process, uint64_t *inodes, uint32_t cou
 	snprintf(path, sizeof(path), "/proc/%s/fd", process);
 	files = opendir(path);
 	while (files && count < INODE_COUNT_MAX && (entry = readdir(files))) {
+		/* NOLINTNEXTLINE(clang-analyzer-unix.StdCLibraryFunctions): dirfd() cannot fail here. */
 		ssize_t size = readlinkat(dirfd(files), entry->d_name, target, sizeof(target) - 1);
 
 		target[size > 0 ? size : 0] = '\0';

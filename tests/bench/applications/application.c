@@ -187,9 +187,11 @@ static void set(struct application *application, const char *value, bool waits)
 				  (size_t)VALUE_SIZE);
 	if (waits && size > 0) {
 		/* Both commands go into one TLS record. */
-		command = realloc(command, (size_t)size + sizeof(wait));
-		if (!command)
+		char *grown = realloc(command, (size_t)size + sizeof(wait));
+
+		if (!grown)
 			err(1, "realloc");
+		command = grown;
 		size = (int)(stpcpy(command + size, wait) - command);
 	}
 	transmit(connection, command, size);

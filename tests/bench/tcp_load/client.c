@@ -41,10 +41,13 @@ uint32_t key_slot(const struct load *load, uint64_t key)
 static char *make_room(struct buffer *buffer, size_t size)
 {
 	if (buffer->size + size > buffer->room) {
+		char *grown;
+
 		buffer->room = 2 * (buffer->size + size);
-		buffer->bytes = realloc(buffer->bytes, buffer->room);
-		if (!buffer->bytes || buffer->room > BUFFER_SIZE_MAX)
+		grown = realloc(buffer->bytes, buffer->room);
+		if (!grown || buffer->room > BUFFER_SIZE_MAX)
 			errx(1, "a request or a reply is too large");
+		buffer->bytes = grown;
 	}
 	return buffer->bytes + buffer->size;
 }
@@ -184,6 +187,8 @@ void client_connect(struct client *client, const struct load *load, const char *
 		errx(2, "'%s' is no IPv4 address with a port", server);
 	to.sin_port = htons(to.sin_port);
 	client->fd = socket(AF_INET, load->protocol->socket_type, 0);
+	if (client->fd < 0)
+		err(1, "cannot make a socket");
 	setsockopt(client->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 	setsockopt(client->fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
 	setsockopt(client->fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));

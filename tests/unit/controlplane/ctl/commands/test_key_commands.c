@@ -13,11 +13,10 @@
 		{ .request = "GET /v1/keys?prefix=user%3A%20%C3%A4&after=0.9.12.1",                \
 		  .status = 200,                                                                   \
 		  .reply = "{\"keys\": [], \"next\": \"1.0.0.0\", \"retry_after_ms\": 100}" },     \
-	{                                                                                          \
-		.request = "GET /v1/keys?prefix=user%3A%20%C3%A4&after=1.0.0.0", .status = 200,    \
-		.reply = "{\"keys\": [{\"key_base64\": \"dXNlcgob\", \"size\": 0, \"ttl_ms\": "    \
-			 "7}], \"next\": null}"                                                    \
-	}
+		{ .request = "GET /v1/keys?prefix=user%3A%20%C3%A4&after=1.0.0.0",                 \
+		  .status = 200,                                                                   \
+		  .reply = "{\"keys\": [{\"key_base64\": \"dXNlcgob\", \"size\": 0, \"ttl_ms\": "  \
+			   "7}], \"next\": null}" }
 
 static void keys_come_page_by_page_and_steer_no_terminal(void)
 {

@@ -9,10 +9,7 @@
 #include "controlplane/ctl/text/screen.h"
 #include "controlplane/ctl/text/table.h"
 
-#define GET(path, text)                                                                            \
-	{                                                                                          \
-		.request = "GET " path, .status = 200, .reply = (text)                             \
-	}
+#define GET(path, text) { .request = "GET " path, .status = 200, .reply = (text) }
 
 /* ---- latency ---- */
 
