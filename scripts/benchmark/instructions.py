@@ -54,7 +54,7 @@ def compiler_name(command: str) -> str:
                           check=True).stderr
     line = next((line for line in said.splitlines() if re.search(r"\bversion \d", line)), command)
     has_aes = "aes" in pathlib.Path("/proc/cpuinfo").read_text().split()
-    return re.sub(r" \d[^ ]*\)", ")", line).strip() + ("" if has_aes else ", processor without AES")
+    return re.sub(r" \(\d[^ ]*\)| \d[^ ]*(?=\))", "", line).strip() + ("" if has_aes else ", processor without AES")
 
 
 def grown(counts: dict[str, float], record: dict[str, float]) -> list[str]:
