@@ -141,6 +141,7 @@ static char *read_all(int fd, size_t *size)
 	struct stat status;
 	char *bytes;
 
+	CU_ASSERT_FATAL(fd >= 0);
 	CU_ASSERT_EQUAL_FATAL(fstat(fd, &status), 0);
 	*size = (size_t)status.st_size;
 	bytes = malloc(*size);

@@ -33,6 +33,7 @@ static int connect_to(struct evconnlistener *listener)
 	socklen_t size = sizeof(address);
 	int fd = socket(AF_INET, SOCK_STREAM, 0);
 
+	CU_ASSERT_FATAL(fd >= 0);
 	getsockname(evconnlistener_get_fd(listener), (struct sockaddr *)&address, &size);
 	CU_ASSERT_EQUAL(connect(fd, (const struct sockaddr *)&address, size), 0);
 	return fd;

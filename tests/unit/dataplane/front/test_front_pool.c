@@ -178,6 +178,7 @@ static int connect_by_tcp(void)
 		  client = socket(AF_INET, SOCK_STREAM, 0);
 	socklen_t size = sizeof(address);
 
+	CU_ASSERT_FATAL(listener >= 0 && client >= 0);
 	CU_ASSERT_FATAL(bind(listener, (struct sockaddr *)&address, size) == 0 &&
 			listen(listener, 1) == 0 &&
 			getsockname(listener, (struct sockaddr *)&address, &size) == 0 &&
@@ -548,6 +549,7 @@ static void a_connection_goes_to_the_front_with_the_fewest(void)
 	struct sockaddr_storage name = { .ss_family = AF_UNIX };
 	socklen_t size = sizeof(name);
 
+	CU_ASSERT_FATAL(listener >= 0);
 	CU_ASSERT_FATAL(bind(listener, (void *)&name, sizeof(name.ss_family)) == 0 &&
 			listen(listener, 1) == 0 &&
 			getsockname(listener, (void *)&name, &size) == 0);
@@ -557,6 +559,7 @@ static void a_connection_goes_to_the_front_with_the_fewest(void)
 	story->node.limits.connections_max = CLIENTS_MAX;
 	for (uint32_t i = 0; i < 6; i++) {
 		clients[client_count++] = socket(AF_UNIX, SOCK_STREAM, 0);
+		CU_ASSERT_FATAL(clients[i] >= 0);
 		CU_ASSERT_FATAL(connect(clients[i], (void *)&name, size) == 0);
 		front_accept_some(front, &memcached_dialect, listener, false);
 		if (front->open.oldest)

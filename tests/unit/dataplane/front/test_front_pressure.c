@@ -58,6 +58,7 @@ static void new_clients_wait_while_memory_is_short(void)
 	story->node.fronts[0] = front;
 	story->node.dialects[DIALECT_RESP] = &resp_dialect;
 	snprintf(address.sun_path, sizeof(address.sun_path), "%s/socket", files.folder);
+	CU_ASSERT_FATAL(listener >= 0 && client >= 0);
 	CU_ASSERT_FATAL(bind(listener, (void *)&address, sizeof(address)) == 0 &&
 			listen(listener, 8) == 0);
 	CU_ASSERT_EQUAL(front_listen(front, listener, DIALECT_RESP, false), 0);

@@ -29,7 +29,7 @@ static void a_failed_ring_is_renewed(void)
 {
 	const int other = open("/dev/null", O_RDONLY | O_CLOEXEC);
 	/* The ring gets the lowest free descriptor. */
-	const int fd = dup(other);
+	const int fd = other < 0 ? -1 : dup(other);
 	struct front_ring *ring;
 
 	CU_ASSERT_FATAL(fd >= 0 && close(fd) == 0);

@@ -29,6 +29,7 @@ static void the_address_that_answers_is_taken(void)
 	int fd = socket(AF_INET, SOCK_DGRAM, 0);
 	pthread_t server;
 
+	CU_ASSERT_FATAL(fd >= 0);
 	CU_ASSERT_EQUAL_FATAL(bind(fd, (struct sockaddr *)&own, sizeof(own)), 0);
 	CU_ASSERT_EQUAL_FATAL(getsockname(fd, (struct sockaddr *)&own, &size), 0);
 	CU_ASSERT_EQUAL_FATAL(pthread_create(&server, NULL, answer_once, &fd), 0);

@@ -39,6 +39,7 @@ static int open_socket(uint16_t *udp_port)
 	socklen_t size = sizeof(name);
 	const int fd = socket(AF_INET, SOCK_DGRAM, 0);
 
+	CU_ASSERT_FATAL(fd >= 0);
 	CU_ASSERT_EQUAL_FATAL(bind(fd, (struct sockaddr *)&name, size), 0);
 	CU_ASSERT_EQUAL_FATAL(getsockname(fd, (struct sockaddr *)&name, &size), 0);
 	*udp_port = ntohs(name.sin_port);

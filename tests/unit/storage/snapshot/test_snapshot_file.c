@@ -28,12 +28,16 @@ static uint32_t count_files(bool removes)
 	struct dirent *entry;
 	uint32_t count = 0;
 
+	CU_ASSERT_PTR_NOT_NULL_FATAL(entries);
+	const int fd = dirfd(entries);
+
+	CU_ASSERT_FATAL(fd >= 0);
 	while ((entry = readdir(entries))) {
 		if (entry->d_name[0] == '.')
 			continue;
 		count++;
 		if (removes)
-			unlinkat(dirfd(entries), entry->d_name, 0);
+			unlinkat(fd, entry->d_name, 0);
 	}
 	closedir(entries);
 	return count;
@@ -361,6 +365,7 @@ static void leftovers_are_removed(void)
 
 	snprintf(leftover, sizeof(leftover), "%s.tmp", path);
 	text = fopen(leftover, "w");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(text);
 	fputs("half of a snapshot", text);
 	fclose(text);
 	file = open_place();

@@ -357,6 +357,7 @@ static void change_in_secret(const char *path)
 	int fd = open(path, O_WRONLY);
 	struct stat before, after;
 
+	CU_ASSERT_FATAL(fd >= 0);
 	CU_ASSERT_EQUAL_FATAL(fstat(fd, &before), 0);
 	do {
 		CU_ASSERT_EQUAL(pwrite(fd, "X", 1, SNAPSHOT_HEAD_SIZE), 1);

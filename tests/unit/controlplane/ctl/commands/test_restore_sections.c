@@ -68,6 +68,7 @@ static void write_backup(FILE *file)
 	struct item_line item = { .value = value, .value_size = sizeof(value) };
 	struct backup backup;
 
+	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
 	backup_write_begin(&backup, 1, file);
 	for (uint32_t key = 0; key < ITEM_COUNT; key++) {
 		item.key = (const uint8_t *)&key;

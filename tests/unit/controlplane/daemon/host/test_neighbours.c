@@ -12,7 +12,7 @@ static FILE *text_file(const char *text)
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
 	fputs(text, file);
-	rewind(file);
+	CU_ASSERT_EQUAL(fseek(file, 0, SEEK_SET), 0);
 	return file;
 }
 
@@ -65,7 +65,7 @@ static void sockets_of_other_nodes_are_taken(void)
 	CU_ASSERT_EQUAL(neighbours.count, 2);
 	CU_ASSERT_TRUE(is_at(&neighbours, 0, "127.0.0.1:7890"));
 	CU_ASSERT_TRUE(is_at(&neighbours, 1, "127.0.0.1:7891"));
-	rewind(udp);
+	CU_ASSERT_EQUAL(fseek(udp, 0, SEEK_SET), 0);
 	neighbours.count = 0;
 	neighbours_read_udp(&neighbours, udp, inodes, 1,
 			    node_address_of_ip(in6addr_loopback.s6_addr, 0));

@@ -18,6 +18,7 @@ static int listen_at(const char *name)
 	size_t size = strlen(name);
 	int fd = socket(AF_UNIX, SOCK_DGRAM, 0);
 
+	CU_ASSERT_FATAL(fd >= 0);
 	memcpy(address.sun_path, name, size);
 	if (name[0] == '@')
 		address.sun_path[0] = '\0';

@@ -57,6 +57,7 @@ static int open_client(struct sockaddr_in *address)
 	socklen_t size = sizeof(*address);
 	int fd = socket(AF_INET, SOCK_DGRAM, 0);
 
+	CU_ASSERT_FATAL(fd >= 0);
 	*address = (struct sockaddr_in){ .sin_family = AF_INET, .sin_addr.s_addr = htonl(CLIENT) };
 	CU_ASSERT_EQUAL_FATAL(bind(fd, (struct sockaddr *)address, sizeof(*address)), 0);
 	CU_ASSERT_EQUAL_FATAL(getsockname(fd, (struct sockaddr *)address, &size), 0);
