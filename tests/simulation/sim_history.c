@@ -431,10 +431,7 @@ static struct sim_read still_true(const struct sim_read *read, const struct sim_
 	if (read->forgotten == key->forgotten)
 		return rest;
 	rest.is_gone = false;
-	if (read->forgotten + 1 != key->forgotten)
-		rest.floor = 0;
-	else
-		rest.floor = 0;
+	rest.floor = 0;
 	return rest;
 }
 
