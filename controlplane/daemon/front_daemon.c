@@ -194,10 +194,10 @@ void front_daemon_set_tls(struct front_daemon *daemon, SSL_CTX *context)
 /* tcp.connections, or as many as the limit of open files allows. */
 static uint32_t connections_max(const struct options *options, const struct log *log)
 {
-	uint64_t kept = options_listener_count(options) +
-			dataplane_front_descriptors(options->data_workers,
-						    options_tcp_threads(options),
-						    options_front_has_tls(options));
+	uint64_t kept =
+		options_listener_count(options) +
+		dataplane_front_descriptors(options->data_workers, options_tcp_threads(options),
+					    options_front_has_tls(options));
 	struct rlimit files;
 	uint64_t left;
 

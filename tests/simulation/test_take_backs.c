@@ -113,8 +113,8 @@ SCENE(a_join_goes_on_after_a_take_back, FOUR_NODES, .partition_count = 16, .copi
 	join_with_take_backs(sim);
 }
 
-SCENE(a_join_without_corrections_goes_on_after_a_take_back, FOUR_NODES,
-      .partition_count = 16, .copies = 2, .is_auto = true)
+SCENE(a_join_without_corrections_goes_on_after_a_take_back, FOUR_NODES, .partition_count = 16,
+      .copies = 2, .is_auto = true)
 {
 	prevent_corrections(sim, 0);
 	join_with_take_backs(sim);

@@ -176,11 +176,10 @@ static void the_status_counts_former_partitions(void)
 	static const struct fake_step steps[] = {
 		{ .request = "GET /v1/snapshot",
 		  .status = 200,
-		  .reply =
-			  "{\"nodes\": [{\"name\": \"new\", \"file\": {\"partitions\": 1, "
-			  "\"items\": 5, \"all_partitions\": 21, \"all_items\": 105}}, "
-			  "{\"name\": \"old\", \"file\": {\"partitions\": 22, \"items\": 110, "
-			  "\"all_partitions\": 22, \"all_items\": 110}}]}" },
+		  .reply = "{\"nodes\": [{\"name\": \"new\", \"file\": {\"partitions\": 1, "
+			   "\"items\": 5, \"all_partitions\": 21, \"all_items\": 105}}, "
+			   "{\"name\": \"old\", \"file\": {\"partitions\": 22, \"items\": 110, "
+			   "\"all_partitions\": 22, \"all_items\": 110}}]}" },
 		{ 0 }
 	};
 	struct ctl_run run;
