@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_UTIL_TEXT_FILE_H
 #define CONTROLPLANE_UTIL_TEXT_FILE_H
 
+#include <ctype.h>
 #include <stdint.h>
 #include <string.h>
 
@@ -30,7 +31,7 @@ static inline size_t text_file_mark_size(const char *text, size_t size)
 		if (text[i] == '\r' && i + 1 < size && text[i + 1] != '\n' && text[i + 1] != '\r')
 			return "the line has a CR without an LF: save the file with LF or CRLF as "
 			       "line ends";
-		if ((uint8_t)text[i] < ' ' && !strchr("\t\r\n", text[i]))
+		if (iscntrl((uint8_t)text[i]) && !strchr("\t\r\n", text[i]))
 			return "the line has a control character, such as a terminal's colour "
 			       "code: type it again";
 		*line += text[i] == '\n';
@@ -44,29 +45,17 @@ static inline size_t text_file_mark_size(const char *text, size_t size)
 
 /* Whether UTF-8 has a character that web pages and word processors put in place of a blank or a
  * quotation mark, or one that cannot be seen. Names, prefixes and passwords may have any letters,
- * so no other check would refuse these.
+ * so no other check would refuse these. The closing single quotation mark is also the apostrophe
+ * of names, and passes.
  */
 static inline bool text_file_is_pasted(const char *text, size_t size)
 {
-	static const char *const ranges[][2] = {
-		{ "\u00a0", "\u00a0" }, /* the no-break space */
-		{ "\u00ad", "\u00ad" }, /* the soft hyphen */
-		{ "\u2000", "\u200f" }, /* spaces of other widths, and marks of direction */
-		{ "\u2018", "\u201f" }, /* quotation marks */
-		{ "\u2028", "\u202f" }, /* line separators, and the narrow no-break space */
-		{ "\u205f", "\u206f" }, /* the word joiner and its like */
-		{ "\u3000", "\u3000" }, /* the ideographic space */
-		{ "\ufeff", "\ufeff" }, /* a byte order mark within the text */
-	};
+	static const char *const characters[] = { "\u00a0", "\u200b", "\u202f", "\ufeff",
+						  "\u2018", "\u201c", "\u201d", "\u201e" };
 
-	for (size_t at = 0; at < size; at++) {
-		for (size_t i = 0; i < sizeof(ranges) / sizeof(ranges[0]); i++) {
-			const size_t length = strlen(ranges[i][0]);
-
-			if (length <= size - at && memcmp(text + at, ranges[i][0], length) >= 0 &&
-			    memcmp(text + at, ranges[i][1], length) <= 0)
-				return true;
-		}
+	for (size_t i = 0; i < sizeof(characters) / sizeof(characters[0]); i++) {
+		if (memmem(text, size, characters[i], strlen(characters[i])))
+			return true;
 	}
 	return false;
 }

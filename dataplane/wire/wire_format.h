@@ -125,7 +125,7 @@ enum wire_feature {
 	WIRE_FEATURE_SLOTS = 0x10000000,
 	/* The node tells the table when an operator has chosen an owner. A member without this is too old. Clients are not told. */
 	WIRE_FEATURE_EVEN_SHARES = 0x40000000,
-	/* Every member announces these bits, because a member of 0.7.0 refuses a node without them. Do not give them a new meaning. */
+	/* Every member announces these bits, because members of 0.7.0 test one of them. Do not give them a new meaning. */
 	WIRE_FEATURES_TAKEN = 0x26b5c400,
 };
 

@@ -156,6 +156,10 @@ test_a_cluster_that_was_stopped_at_once_keeps_items_and_votes() {
 	stopped_upgrade stop_at_once
 }
 
+test_a_stopped_cluster_can_skip_a_release() {
+	LAST_RELEASE=127c450c stopped_upgrade stop_at_once
+}
+
 # expect_partitions COUNT NODE...
 expect_partitions() {
 	local node

@@ -131,7 +131,9 @@ def find_missing(call: argparse.Namespace) -> tuple[Facts, list[str]]:
 
 
 def remove_lost(call: argparse.Namespace) -> None:
-    missing, _ = find_missing(call)
+    missing, errors = find_missing(call)
+    if errors:
+        sys.exit("\n".join(errors))
     sections = read_sections(call.record)
     for name, facts in missing.items():
         sections[call.state, name] -= facts

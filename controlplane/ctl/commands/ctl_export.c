@@ -51,8 +51,7 @@ static uint64_t clock_shift_ms(const json_t *page, uint64_t asked_ms)
 {
 	uint64_t there_ms = json_integer_at(page, "now_ms"), now_ms = command_unix_ms();
 
-	if (there_ms == 0 ||
-	    (there_ms + CLOCK_SLACK_MS >= asked_ms && there_ms <= now_ms + CLOCK_SLACK_MS))
+	if (there_ms + CLOCK_SLACK_MS >= asked_ms && there_ms <= now_ms + CLOCK_SLACK_MS)
 		return 0;
 	return (asked_ms + now_ms) / 2 - there_ms; /* wraps if the node is ahead */
 }

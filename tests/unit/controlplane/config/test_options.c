@@ -461,6 +461,9 @@ static void a_pasted_character_is_refused_and_shown(void)
 	CU_ASSERT(f.result == 0 && f.mistakes == 0);
 	CU_ASSERT_STRING_EQUAL(f.options.cluster_zone, "m\u00fcnchen");
 	fixture_fini(&f);
+	fixture_load(&f, "storage.snapshot: /home/Ann\u2019s/items\n");
+	CU_ASSERT_STRING_EQUAL(f.options.storage_snapshot, "/home/Ann\u2019s/items");
+	fixture_fini(&f);
 }
 
 static void all_mistakes_are_reported(void)

@@ -77,7 +77,7 @@ static void other_text_is_refused_with_its_line(void)
 		  "line 2: the line has a CR without an LF" },
 		{ BYTES("\x1b[32m" TOKEN), "line 1: the line has a control character" },
 		{ BYTES("\n\n" TOKEN "\u00a0\n"), "line 3: the line has a no-break space" },
-		{ BYTES("\u2019" TOKEN "\u2019"), "line 1: the line has a no-break space" },
+		{ BYTES("\u2018" TOKEN "\u2019"), "line 1: the line has a no-break space" },
 		{ BYTES("\ufeff\ufeff" TOKEN), "line 1: the line has a no-break space" },
 	};
 	static struct secret_token token;
