@@ -103,7 +103,8 @@ static enum ctl_exit import_from(struct transfer *transfer, struct import_job *j
 	print_notes(ctl, job);
 	if (code != CTL_OK)
 		command_fail(ctl, code,
-			     "to continue, give the same input to: godwitctl import --from-line "
+			     "if you convert the input, as with jq, import all of it again; if its "
+			     "lines keep their numbers, continue with: godwitctl import --from-line "
 			     "%" PRIu64 "%s",
 			     job->writes.stop_line, job->writes.keeps_present ? " --keep" : "");
 	progress_end(&job->writes.progress, job->writes.failed);

@@ -442,12 +442,14 @@ static void an_unknown_variable_is_named_without_its_value(void)
 
 	fixture_parse_in(&f,
 			 WORDS("GODWITD_ADMIN_TOKEN=secret", "GODWITD_DATA_WORKER=secret",
-			       "GODWITD_data_workers=secret", "GODWITD_\x1b=secret"),
+			       "GODWITD_data_workers=secret", "GODWITD_\x1b=secret",
+			       "GODWITD_RESP_PASSWORD_FILE=secret"),
 			 WORDS("--check-config"));
 	CU_ASSERT_EQUAL(f.result, -EINVAL);
 	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "GODWITD_ADMIN_TOKEN: this variable is no option; "
 						"did you mean GODWITD_ADMIN_TOKEN_FILE?"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "did you mean GODWITD_DATA_WORKERS?"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "did you mean GODWITD_TCP_PASSWORD_FILE?"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "GODWITD_\\x1b: warning"));
 	CU_ASSERT_PTR_NULL(strstr(f.errors, "secret"));
 	free(f.errors);
@@ -469,6 +471,7 @@ static void an_unknown_variable_of_a_section_is_refused(void)
 	CU_ASSERT_EQUAL(result_with_variable("GODWITD_MEMCACHED_PASSWORD_FILE=/p"), -EINVAL);
 	CU_ASSERT_EQUAL(result_with_variable("GODWITD_RESP_ALLOW=10.0.0.0/8"), -EINVAL);
 	CU_ASSERT_EQUAL(result_with_variable("GODWITD_tcp.allow=10.0.0.0/8"), -EINVAL);
+	CU_ASSERT_EQUAL(result_with_variable("GODWITD_USER_FILE=/u"), -EINVAL);
 	CU_ASSERT_EQUAL(result_with_variable("GODWITD_DATA_PORT=7700"), -EINVAL);
 }
 

@@ -357,9 +357,12 @@ static void unknown_keys_are_refused(void)
 		"lists all keys\n");
 	refused("workers: 2\n", "f:1: workers: unknown key; did you mean data.workers? godwitd "
 				"--help-config lists all keys\n");
-	refused("resp:\n  allow: 10.0.0.0/8\n",
-		"f:2: resp.allow: unknown key; did you mean data.allow or tcp.allow? godwitd "
+	refused("allow: 10.0.0.0/8\n",
+		"f:1: allow: unknown key; did you mean data.allow or tcp.allow? godwitd "
 		"--help-config lists all keys\n");
+	refused("memcached:\n  allow: 10.0.0.0/8\n",
+		"f:2: memcached.allow: unknown key; did you mean tcp.allow? godwitd --help-config "
+		"lists all keys\n");
 	refused("\n\nstore:\n  memory: 1G\n",
 		"f:3: store: unknown key; godwitd --help-config lists all keys\n");
 	refused("data:\n  port:\n    kind: tap\n    king: tap\n",
