@@ -58,13 +58,15 @@ static const char *read_name(struct user *user, struct word word)
 
 static const char *read_right(struct user *user, struct word word)
 {
-	static const char *const names[] = {
-		[USER_READ] = "read", [USER_WRITE] = "write", [USER_ADMIN] = "admin"
-	};
+	static const char *const names[] = { [USER_READ] = "read",
+					     [USER_WRITE] = "write",
+					     [USER_ADMIN] = "admin" };
 
-	for (user->right = USER_READ; user->right <= USER_ADMIN; user->right++) {
-		if (word_is(word, names[user->right]))
+	for (enum user_right right = USER_READ; right <= USER_ADMIN; right++) {
+		if (word_is(word, names[right])) {
+			user->right = (uint8_t)right;
 			return NULL;
+		}
 	}
 	return "expected read, write or admin behind the name";
 }

@@ -143,7 +143,7 @@ static const struct finding_kind {
 	{ "member_suspect", "problem", "A member does not answer, or its process has ended.",
 	  "Wait a few seconds, or start it again." },
 	{ "member_too_old", "problem", "A member's release is too old for this one.",
-	  "Restart it with release 0.7.0." },
+	  "Restart it with the release that the text names." },
 	{ "move_in_doubt", "problem",
 	  "A partition is not served, because a node died near the end of its move.",
 	  "Start that node again. `godwitctl partition claim N --accept-data-loss` gives the "

@@ -21,6 +21,7 @@ load_image() {
 	podman tag "$name" localhost/godwit:latest "localhost/godwit:$VERSION" || fail "cannot load $IMAGE_FILE: make container-test builds it"
 }
 
+# shellcheck disable=SC2034 # for the tests
 LAST_RELEASE=$(sed -n 's/^RELEASE_COMMIT := //p' "$TOP/scripts/targets.mk")
 
 # use_chart_of COMMIT: OLD_CHART is the chart of that commit.

@@ -22,7 +22,7 @@ Sections = dict[tuple[str, str], set[str]]  # by their state and the name of the
 
 HERE = pathlib.Path(__file__).parent
 TREE = HERE.parent.parent
-HEADER = "# `make reference` writes the names that Godwit offers into this file. A name that goes needs a step in docs/reference/upgrading.md."
+HEADER = "# `make reference` writes the names that Godwit offers into this file. A name that goes needs a step in upgrading.md."
 PATHS = """live health ready status counters history cluster nodes overview overview/local partitions load migrations migrations/local
     security security/local snapshot snapshot/local latency slow slow/local hot hot/local memory memory/local keys
     keys?count=1 items/absent clients clients/local""".split()

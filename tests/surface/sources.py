@@ -140,7 +140,7 @@ def metrics() -> Iterator[str]:
 
 
 def columns(godwitctl: pathlib.Path, command: str) -> Iterator[str]:
-    """A heading is one fact, so that a column that moves shows too. Only --wide may get new columns, behind the others."""
+    """A heading is one fact, so that a column that moves shows too. With --wide, only the order of the columns counts."""
     for heading in re.findall(r"^ *[A-Z][A-Z0-9/.-]+(?:  +[A-Z][A-Z0-9/.-]+)+ *$", output_of(godwitctl, *command.split()), re.M):
         if "--wide" in command:
             yield from (f"{number:02} {name}" for number, name in enumerate(heading.split(), 1))

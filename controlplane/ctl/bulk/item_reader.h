@@ -6,7 +6,7 @@
 #include "controlplane/ctl/bulk/item_line.h"
 #include "controlplane/ctl/bulk/json_scan.h"
 
-enum item_reader_outcome {
+enum [[nodiscard]] item_reader_outcome {
 	ITEM_READER_ITEM,
 	ITEM_READER_END,
 	ITEM_READER_BAD,        /* 'scan.line', 'member' and 'scan.problem' say why */

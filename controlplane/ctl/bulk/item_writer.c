@@ -212,10 +212,10 @@ static enum ctl_exit fail_to_store(struct item_writer *writer)
 
 static enum ctl_exit store_batch(struct item_writer *writer)
 {
-	const struct transfer_job writes = {
-		writer->stored->count, writer,
-		writer->job->keeps_present ? describe_add : describe_set, take_write
-	};
+	const struct transfer_job writes = { writer->stored->count, writer,
+					     writer->job->keeps_present ? describe_add
+									: describe_set,
+					     take_write };
 	const struct transfer_job looks = { writer->stored->count, writer, describe_look,
 					    take_look };
 

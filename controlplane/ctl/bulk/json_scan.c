@@ -70,7 +70,8 @@ static const char *advice_for(const char *sample)
 			return rows[i].advice;
 	}
 	if (printable_utf8_size(sample, strlen(sample)) == 0)
-		return ": the input is not UTF-8; convert it with iconv, as in iconv -f UTF-16 -t UTF-8";
+		return ": the input is not UTF-8; convert it with iconv, as in iconv -f UTF-16 -t "
+		       "UTF-8";
 	return (uint8_t)sample[0] > 0x7f ? ": JSON has only ASCII outside its strings" : "";
 }
 

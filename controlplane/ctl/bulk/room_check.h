@@ -31,7 +31,7 @@ void room_check_add(struct room_check *check, const struct item_line *item, int 
 /* Sets the amounts to an estimate for all items, of which each partition gets the same share. */
 void room_check_spread(struct room_check *check, double bytes, double entries);
 
-enum room_verdict {
+enum [[nodiscard]] room_verdict {
 	ROOM_SUFFICES,
 	/* The cluster has not answered, or its moves do not end. */
 	ROOM_UNCHECKED,

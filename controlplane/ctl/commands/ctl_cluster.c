@@ -290,9 +290,8 @@ static void take_release(json_t *node, json_t *told)
 {
 	if (json_is_string(json_value_at(told, "error")))
 		return;
-	json_object_update_new(node,
-			       json_pack("{ss sO?}", "release", json_text_at(told, "release"),
-					 "port_kind", json_value_at(told, "port_kind")));
+	json_object_update_new(node, json_pack("{ss sO?}", "release", json_text_at(told, "release"),
+					       "port_kind", json_value_at(told, "port_kind")));
 }
 
 /* Calls 'take' for each node that the reply of 'path' lists too. Without a reply, nothing changes. */

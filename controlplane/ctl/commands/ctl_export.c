@@ -32,8 +32,7 @@ struct entry {
 	enum entry_state state;
 };
 
-struct export
-{
+struct export {
 	struct ctl *ctl;
 	struct transfer *transfer;
 	struct export_job *job;

@@ -102,11 +102,12 @@ static enum ctl_exit import_from(struct transfer *transfer, struct import_job *j
 	code = import_run(transfer, job);
 	print_notes(ctl, job);
 	if (code != CTL_OK)
-		command_fail(ctl, code,
-			     "if you convert the input, as with jq, import all of it again; if its "
-			     "lines keep their numbers, continue with: godwitctl import --from-line "
-			     "%" PRIu64 "%s",
-			     job->writes.stop_line, job->writes.keeps_present ? " --keep" : "");
+		command_fail(
+			ctl, code,
+			"if you convert the input, as with jq, import all of it again; if its "
+			"lines keep their numbers, continue with: godwitctl import --from-line "
+			"%" PRIu64 "%s",
+			job->writes.stop_line, job->writes.keeps_present ? " --keep" : "");
 	progress_end(&job->writes.progress, job->writes.failed);
 	return code;
 }

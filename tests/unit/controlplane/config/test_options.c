@@ -632,7 +632,8 @@ static void memcached_listens_where_it_is_safe(void)
 	CU_ASSERT_EQUAL(f.options.memcached_listen.items[0].endpoint.port, 11211);
 	CU_ASSERT_STRING_EQUAL(f.options.memcached_listen.items[1].path, "/run/m.sock");
 	fixture_fini(&f);
-	fixture_load(&f, "memcached:\n  listen: \"*:11211\"\ntcp:\n  allow: [10.1.0.0/16, 10.2.0.3]\n");
+	fixture_load(&f,
+		     "memcached:\n  listen: \"*:11211\"\ntcp:\n  allow: [10.1.0.0/16, 10.2.0.3]\n");
 	CU_ASSERT_STRING_EQUAL(f.errors, "");
 	CU_ASSERT_EQUAL_FATAL(f.options.tcp_allow.count, 2);
 	CU_ASSERT_EQUAL(f.options.tcp_allow.items[0].prefix, 16);
