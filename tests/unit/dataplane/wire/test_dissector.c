@@ -56,15 +56,13 @@ static void the_dissector_knows_every_name_of_the_protocol(void)
 	char *copy = load("dataplane/wire/wire_copy.h");
 	char *dissector = load("scripts/monitoring/godwit.lua");
 
-	CU_ASSERT(compare(format, "enum wire_kind {", "WIRE_", dissector, "local KINDS = {") >=
+	CU_ASSERT(compare(format, " wire_kind {", "WIRE_", dissector, "local KINDS = {") >=
 		  WIRE_GOODBYE);
-	CU_ASSERT_EQUAL(
-		compare(format, "enum wire_opcode {", "WIRE_", dissector, "local OPCODES = {"),
-		WIRE_OPCODE_COUNT - 1);
-	CU_ASSERT_EQUAL(
-		compare(format, "enum wire_status {", "WIRE_", dissector, "local STATUSES = {"),
-		WIRE_STATUS_COUNT);
-	CU_ASSERT(compare(copy, "enum wire_copy_kind {", "WIRE_COPY_", dissector,
+	CU_ASSERT_EQUAL(compare(format, " wire_opcode {", "WIRE_", dissector, "local OPCODES = {"),
+			WIRE_OPCODE_COUNT - 1);
+	CU_ASSERT_EQUAL(compare(format, " wire_status {", "WIRE_", dissector, "local STATUSES = {"),
+			WIRE_STATUS_COUNT);
+	CU_ASSERT(compare(copy, " wire_copy_kind {", "WIRE_COPY_", dissector,
 			  "local RECORDS = {") >= WIRE_COPY_DATABASE_FLUSH);
 	free(copy);
 	free(format);
