@@ -14,7 +14,7 @@ ORDER = re.compile(r'godwitctl((?: [a-z][a-z-]*| --[a-z-]+| [A-Z]+| %(?:\.\d+)?[
 
 def messages(path):
     """The strings of a C file, those that stand side by side as one."""
-    code = re.sub(r'/\*.*?\*/|#include.*', '', path.read_text())
+    code = re.sub(r'/\*.*?\*/|#(?:include|embed).*', '', path.read_text())
     for match in LITERALS.finditer(code):
         yield "".join(re.findall(r'"((?:[^"\\\n]|\\.)*)"', match.group()))
 
