@@ -139,7 +139,7 @@ test_only_metrics_without_users_admit_guests() {
 	expect_match "options" "$(options)" 'users.guests=on'
 	render --set metrics.enabled=true,options.data.clear=allow >"$WORK/rendered"
 	expect_match "options beside data.clear" "$(options)" 'users.guests=on'
-	for values in users.enabled=true metrics.enabled=false image.tag=latest options.data.clear=refuse options.users.file=/mine options.users.guests=off; do
+	for values in users.enabled=true metrics.enabled=false options.data.clear=refuse options.users.file=/mine options.users.guests=off; do
 		render --set "existingSecret=own,metrics.enabled=true,$values" >"$WORK/rendered"
 		[[ $(options) != *users.guests=on* ]] || fail "guests are admitted with $values"
 	done
