@@ -6,6 +6,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/margin.h"
 #include "controlplane/placement/contract.h"
+#include "controlplane/recovery/contract.h"
 
 #define TEXT_STALLED "a worker is stalled: see godwitctl status"
 
@@ -84,11 +85,8 @@ static bool lacks_room_for_stop(const struct cluster *cluster)
 /* The next node may come back with an empty disk, and its file may be the only one with these partitions. */
 static bool lacks_save(const struct cluster *cluster)
 {
-	const struct node *self = cluster_self(cluster);
-
-	return cluster_config_of(cluster)->has_bus && self->health.counts_filed &&
-	       cluster_table_count_owned(cluster_owners(cluster), self->id) >
-		       self->health.filed_count;
+	return cluster_config_of(cluster)->has_bus &&
+	       recovery_count_unsaved(cluster, cluster_self(cluster)) > 0;
 }
 
 /* A node of weight 0 keeps no copies, so it need not wait for them. */

@@ -23,7 +23,9 @@ int cluster_start_gossip(struct cluster *cluster, struct gossip_guard guard)
 	config->self.generation =
 		cluster_generation_after_snapshot(cluster_last_state(cluster), &config->self);
 	if (config->has_snapshots)
-		config->self.health.troubles |= NODE_TROUBLE_RESTORING | NODE_TROUBLE_OFFERS;
+		config->self.health.troubles |= NODE_TROUBLE_RESTORING;
+	if (config->has_snapshots && !config->self.health.settings.is_cache)
+		config->self.health.troubles |= NODE_TROUBLE_OFFERS;
 	if (config->has_snapshots && (!config->snapshot || config->snapshot->is_outdated))
 		config->self.health.troubles |= NODE_TROUBLE_CRASHED;
 	config->self.clock = NODE_CLOCK_UNSET;

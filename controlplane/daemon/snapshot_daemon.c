@@ -26,21 +26,16 @@
 /* Between two lines of the log about a load. */
 #define TELL_MS 2000u
 #define PAUSE_NS 200000
-/* A stop writes its copies in what is left of cluster.handover_ms, but may always take this long. */
-#define KEPT_MS_MIN 10000u
 
 struct snapshot_daemon {
 	struct snapshot_daemon_options options;
 	struct snapshot_file *file;
 	struct snapshot_found found;
 	bool is_loaded_in_part;
-	struct kept_file_options kept_options;
 	/* These partitions were loaded from FILE.kept. */
 	struct partition_set kept;
 	/* This is the FILE of the start, until FILE.kept is removed. A save may change the path. */
 	char kept_beside[PATH_MAX];
-	/* At this time the node had not been told to stop yet. */
-	uint64_t running_ms;
 	struct snapshot_restore *restore;
 	struct snapshot_scheduler *scheduler;
 	struct cluster *cluster;
@@ -271,7 +266,7 @@ static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct datapla
 		 "items=%" PRIu64 " expired=%" PRIu64 " ms=%" PRIu64, loaded.items, loaded.expired,
 		 loaded.took_ms);
 	daemon->is_loaded_in_part = loaded.left_out > 0;
-	if (loaded.left_out > 0)
+	if (loaded.left_out > 0 && !daemon->found.is_cache)
 		log_warning(
 			daemon->options.log, "snapshot",
 			"items were evicted, because storage.memory is too small for all of them. "
@@ -297,14 +292,15 @@ static void tell_health(const struct snapshot_daemon *daemon)
 /* The keys of a file with another number of partitions may belong to any partition. */
 static void report_left_out(struct snapshot_daemon *daemon)
 {
-	if (!daemon->found.is_left_out || !cluster_is_in(daemon->cluster, CLUSTER_MEMBER))
+	if (!daemon->found.is_left_out || daemon->found.is_cache ||
+	    !cluster_is_in(daemon->cluster, CLUSTER_MEMBER))
 		return;
 	daemon->found.is_left_out = false;
 	for (uint32_t p = 0; p < daemon->options.options->storage_partitions; p++)
 		recovery_note_loss(daemon->cluster, p, LOSS_OTHER_CLUSTER, 0);
 }
 
-/* A saving thread calls this, or the control thread once no save runs any more. */
+/* A saving thread calls this. */
 static void remove_kept(void *context)
 {
 	struct snapshot_daemon *daemon = context;
@@ -320,8 +316,6 @@ static void tick(void *context)
 
 	if (!daemon->scheduler)
 		return;
-	if (!cluster_intent(daemon->cluster)->is_stopping)
-		daemon->running_ms = now_of(daemon);
 	report_left_out(daemon);
 	snapshot_scheduler_tick(daemon->scheduler);
 	tell_health(daemon);
@@ -349,7 +343,8 @@ static int start_ticks(struct snapshot_daemon *daemon)
 }
 
 static int start_scheduler(struct snapshot_daemon *daemon, struct dataplane *dataplane,
-			   struct cluster *cluster, struct migrator *migrator)
+			   struct cluster *cluster, struct migrator *migrator, char *error,
+			   size_t error_size)
 {
 	const struct snapshot_load_options loading = load_options(daemon, dataplane);
 	const struct snapshot_scheduler_options options = {
@@ -357,10 +352,11 @@ static int start_scheduler(struct snapshot_daemon *daemon, struct dataplane *dat
 		.restore = snapshot_restore_create(&loading, &daemon->kept, cluster, migrator,
 						   daemon->options.log),
 		.head = daemon->found.reader.head,
-		.totals = snapshot_info_total(&daemon->found.info),
+		.info = &daemon->found.info,
 		.is_without_cluster = daemon->found.kept.cluster_id == 0,
 		.is_of_member = daemon->found.is_of_member,
-		.is_loaded_in_part = daemon->is_loaded_in_part || daemon->found.is_left_out,
+		.is_loaded_in_part = (daemon->is_loaded_in_part || daemon->found.is_left_out) &&
+				     !daemon->found.is_cache,
 		.cluster = cluster,
 		.copies = migrator_manager(migrator),
 		.dataplane = dataplane,
@@ -369,17 +365,39 @@ static int start_scheduler(struct snapshot_daemon *daemon, struct dataplane *dat
 		.interval_ms = daemon->options.options->storage_snapshot_interval_ms,
 		.prelude = { remove_kept, daemon },
 	};
+	int result;
 
 	daemon->cluster = cluster;
 	daemon->restore = options.restore;
 	daemon->scheduler = options.restore ? snapshot_scheduler_create(&options) : NULL;
 	if (!daemon->scheduler)
 		return -1;
+	result = snapshot_scheduler_expire_file(daemon->scheduler);
+	if (result != 0) {
+		snprintf(error, error_size,
+			 "cannot write or delete %.160s (%s), so a crash would bring its old values "
+			 "back: repair the disk, or set storage.snapshot: none",
+			 snapshot_file_path(daemon->file), strerror(-result));
+		return -1;
+	}
 	while (!cluster_config_of(cluster)->has_bus && !snapshot_restore_is_done(daemon->restore)) {
 		tick(daemon);
 		pause_shortly();
 	}
 	return start_ticks(daemon) == 0 ? 0 : -1;
+}
+
+static void load_kept(struct snapshot_daemon *daemon, struct dataplane *dataplane,
+		      const struct cluster *cluster)
+{
+	const struct kept_file_options options = { .cluster = cluster,
+						   .dataplane = dataplane,
+						   .goes_on = goes_on_loading,
+						   .wait = wait_for_workers,
+						   .context = daemon };
+
+	snprintf(daemon->kept_beside, PATH_MAX, "%s", snapshot_file_path(daemon->file));
+	kept_daemon_load(&options, daemon->kept_beside, &daemon->kept);
 }
 
 int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *dataplane,
@@ -388,7 +406,9 @@ int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *data
 {
 	if (!daemon)
 		return 0;
-	if (daemon->found.exists) {
+	if (daemon->found.is_dropped) {
+		snapshot_reader_close(&daemon->found.reader);
+	} else if (daemon->found.exists) {
 		enum snapshot_outcome outcome = load(daemon, dataplane);
 
 		if (outcome != SNAPSHOT_GOOD)
@@ -396,19 +416,12 @@ int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *data
 		if (is_signalled(daemon))
 			return 0; /* without a scheduler, so that half a load is never saved */
 	}
-	daemon->kept_options =
-		(struct kept_file_options){ .cluster = cluster_daemon_cluster(cluster),
-					    .copies = migrator_manager(migrator),
-					    .dataplane = dataplane,
-					    .goes_on = goes_on_loading,
-					    .wait = wait_for_workers,
-					    .context = daemon };
-	snprintf(daemon->kept_beside, PATH_MAX, "%s", snapshot_file_path(daemon->file));
-	kept_daemon_load(&daemon->kept_options, daemon->kept_beside, &daemon->kept);
+	load_kept(daemon, dataplane, cluster_daemon_cluster(cluster));
 	if (daemon->found.exists)
 		cluster_daemon_start(cluster);
 	snprintf(error, error_size, "out of memory");
-	return start_scheduler(daemon, dataplane, cluster_daemon_cluster(cluster), migrator);
+	return start_scheduler(daemon, dataplane, cluster_daemon_cluster(cluster), migrator, error,
+			       error_size);
 }
 
 /* ---- the end ---- */
@@ -462,41 +475,15 @@ static bool save_last(struct snapshot_daemon *daemon)
 	return error == 0;
 }
 
-static bool goes_on_saving(void *context, uint64_t bytes)
-{
-	if (ask_for_time(context, bytes))
-		control_loop_guard_stop(STALL_S_MAX);
-	return true;
-}
-
-/* Whatever stops the node allows for one hand-over, and kills the process after that. */
-static uint32_t find_kept_ms(const struct snapshot_daemon *daemon)
-{
-	const uint64_t end_ms = daemon->running_ms + daemon->options.options->cluster_handover_ms;
-	const uint64_t now_ms = now_of(daemon);
-
-	return (uint32_t)(MAX(end_ms, now_ms + KEPT_MS_MIN) - now_ms);
-}
-
 bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves)
 {
-	struct snapshot_status status;
-	bool is_ok, renews_kept;
+	bool is_ok;
 
 	if (!snapshot_daemon_scheduler(daemon))
 		return true;
 	control_loop_guard_stop(STALL_S_MAX);
 	snapshot_scheduler_stop(daemon->scheduler);
-	snapshot_scheduler_status(daemon->scheduler, &status);
-	/* A node that still waits leaves both files as they are, since they may be a last resort. */
-	renews_kept = saves && status.activity != SNAPSHOT_WAITING;
-	if (renews_kept)
-		remove_kept(daemon);
 	is_ok = !saves || save_last(daemon);
-	daemon->kept_options.goes_on = goes_on_saving;
-	if (renews_kept && !snapshot_daemon_is_failing(daemon))
-		kept_daemon_save(&daemon->kept_options, snapshot_file_path(daemon->file),
-				 find_kept_ms(daemon));
 	snapshot_scheduler_destroy(daemon->scheduler);
 	daemon->scheduler = NULL;
 	return is_ok;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Looks at whether each member's snapshot has the partitions that the member owns. */
+/* Looks at whether each member's snapshot has the partitions that the member owns, and its replicas. */
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/findings.h"
 #include "controlplane/placement/contract.h"
-#include "controlplane/table/cluster_table.h"
+#include "controlplane/recovery/contract.h"
 
 /* Whether partitions are moving, or will move when a member is back. */
 static bool may_partitions_move(const struct cluster *cluster)
@@ -16,15 +16,6 @@ static bool may_partitions_move(const struct cluster *cluster)
 			return true;
 	}
 	return placement_moves_left(cluster) > 0;
-}
-
-static uint32_t count_unsaved(const struct cluster *cluster, const struct node *node)
-{
-	const uint32_t owned = cluster_table_count_owned(cluster_owners(cluster), node->id);
-
-	if (!node->health.counts_filed || owned <= node->health.filed_count)
-		return 0;
-	return owned - node->health.filed_count;
 }
 
 /* Whether the notice would only repeat another finding. It is never left out of an empty list,
@@ -46,14 +37,15 @@ void cluster_check_snapshots(struct findings *f)
 	may_move = may_partitions_move(f->cluster);
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(f->cluster)); i++) {
 		const struct member *member = cluster_check_living(f, i);
-		const uint32_t count = member ? count_unsaved(f->cluster, &member->node) : 0;
+		const uint32_t count =
+			member ? recovery_count_unsaved(f->cluster, &member->node) : 0;
 
 		if (count == 0 || is_explained(f, &member->node, may_move))
 			continue;
 		cluster_check_notice(
 			f, "unsaved",
-			"%s has not yet %s %u partitions that have come to it, so they may be "
-			"on no disk: wait for that before you stop a node (see godwitctl "
+			"%s has not yet %s %u partitions that have come to it, so they are "
+			"on too few disks: wait for that before you stop a node (see godwitctl "
 			"snapshot status)",
 			member->node.name,
 			member->node.health.troubles & NODE_TROUBLE_RESTORING ? "loaded or saved"

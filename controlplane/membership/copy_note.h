@@ -38,8 +38,7 @@ enum copy_note_kind {
 	 */
 	COPY_NOTE_STATUS = 17,
 	/* owner, to the target of a move: ask for the next epoch. A backup also gets the entry's epoch
-	 * and change, in 'items' the milliseconds until the owner's next save, and in 'version' the
-	 * result of recovery_newest_save().
+	 * and change.
 	 */
 	COPY_NOTE_BID = 18,
 	COPY_NOTE_PROMISED = 19, /* migration target: a majority has promised it */
@@ -88,6 +87,8 @@ struct copy_note {
 	uint32_t kind_of_copy; /* enum copy_kind, or what a newer release has */
 	uint32_t obstacle;     /* enum migration_reason, likewise */
 	uint64_t digest;
+	/* An invitation has the result of recovery_newest_save() here. */
+	uint64_t saved_version;
 };
 
 #endif

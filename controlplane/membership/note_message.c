@@ -23,6 +23,7 @@ static void note_encode(const struct copy_note *note, Godwit__CopyNote *message)
 	message->bytes = note->bytes;
 	message->kind_of_copy = note->kind_of_copy;
 	message->digest = note->digest;
+	message->saved_version = note->saved_version;
 	message->obstacle = note->obstacle;
 }
 
@@ -42,6 +43,7 @@ static int note_decode(struct copy_note *note, const Godwit__CopyNote *message)
 	note->bytes = message->bytes;
 	note->kind_of_copy = message->kind_of_copy;
 	note->digest = message->digest;
+	note->saved_version = message->saved_version;
 	note->obstacle = message->obstacle;
 	note->reason = message->reason <= COPY_REASON_NO_MEMORY ? (enum copy_reason)message->reason
 								: COPY_REASON_BUSY;

@@ -78,12 +78,6 @@ bool recovery_note_maybe_stale(struct cluster *cluster, uint32_t partition, enum
 	return false;
 }
 
-void recovery_drop_maybe_stale(struct cluster *cluster, uint32_t partition)
-{
-	recovery_hold(cluster, partition, false);
-	recovery_at(cluster, partition)->may_be_stale = true;
-}
-
 void recovery_note_loss_of_era(struct cluster *cluster, const struct cluster_table *table)
 {
 	const struct raft *raft = cluster_raft(cluster);
@@ -136,7 +130,7 @@ static bool may_have_been_claimed(const struct cluster *cluster, uint32_t partit
 {
 	const struct cluster_table *table = cluster_table_of(cluster);
 
-	return table->copies <= 1 || recovery_of(cluster)->offers.saved_copies <= 1 ||
+	return table->copies <= 1 || recovery_of(cluster)->offers.saved.copies <= 1 ||
 	       recovery_has_skipped_epochs(cluster, partition, epoch);
 }
 
@@ -145,7 +139,7 @@ static bool may_have_been_claimed(const struct cluster *cluster, uint32_t partit
  */
 bool recovery_may_have_lost_since(const struct cluster *cluster, uint32_t partition, uint32_t epoch)
 {
-	const uint64_t known_ms = next_ms(&recovery_of(cluster)->offers.saved_loss);
+	const uint64_t known_ms = next_ms(&recovery_of(cluster)->offers.saved.loss);
 	struct partition_loss loss;
 
 	recovery_find_loss(cluster, &loss);

@@ -21,11 +21,6 @@ void recovery_note_loss(struct cluster *cluster, uint32_t partition, enum loss_c
  */
 bool recovery_note_maybe_stale(struct cluster *cluster, uint32_t partition, enum loss_cause cause);
 
-/* Stops holding a partition for which recovery_note_maybe_stale() has returned true. This node will
- * take it back empty, even if a snapshot has it.
- */
-void recovery_drop_maybe_stale(struct cluster *cluster, uint32_t partition);
-
 /* Lets the leader of a store note a possible loss of all partitions, once in each new era, because
  * a new era may have forgotten commits. The leader settles an era only after it has led for two
  * leases, so the loss is in the table by then.
@@ -53,9 +48,9 @@ void recovery_publish_losses(struct cluster *cluster);
  */
 void recovery_find_loss(const struct cluster *cluster, struct partition_loss *loss);
 
-/* An operator's claim reports no loss. So where it takes a partition empty in a store with
- * replicas, it skips this many epochs, and a node that returns with a file can tell. The number is
- * above the moves of a usual absence, and far below TABLE_ERA_EPOCHS.
+/* A claim does not wait for the files of absent members. So in a store with replicas it skips this
+ * many epochs, and a node that returns with a file can tell. The number is above the moves of a
+ * usual absence, and far below TABLE_ERA_EPOCHS.
  */
 #define RECOVERY_CLAIM_EPOCHS 32u
 

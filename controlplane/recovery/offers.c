@@ -56,6 +56,8 @@ void recovery_offer_snapshot(struct cluster *cluster, uint32_t partition, uint64
 {
 	struct recovery_offers *offers = &recovery_of(cluster)->offers;
 
+	if (recovery_is_in_cache(cluster))
+		return;
 	offers->ranks[partition] = rank;
 	offers->best[partition] = MAX(rank, offers->old_versions[partition]);
 }
@@ -65,25 +67,52 @@ bool recovery_offers_items(const struct cluster *cluster, uint32_t partition)
 	return has_items(recovery_of(cluster)->offers.ranks[partition]);
 }
 
+void recovery_note_save(struct cluster *cluster, uint32_t partition, uint64_t version)
+{
+	recovery_of(cluster)->offers.saved_versions[partition] = version;
+}
+
 uint64_t recovery_newest_save(const struct cluster *cluster, uint32_t partition)
 {
 	const struct recovery_offers *offers = &recovery_of(cluster)->offers;
 
-	return MAX(offers->ranks[partition], offers->heard_ranks[partition]);
+	return MAX(offers->saved_versions[partition], offers->heard_versions[partition]);
 }
 
-void recovery_hear_of_save(struct cluster *cluster, uint32_t partition, uint64_t rank)
+void recovery_hear_of_save(struct cluster *cluster, uint32_t partition, uint64_t version)
 {
-	uint64_t *heard = &recovery_of(cluster)->offers.heard_ranks[partition];
-
-	*heard = MAX(*heard, rank);
+	recovery_of(cluster)->offers.heard_versions[partition] = version;
 }
 
-bool recovery_has_newest_save(const struct cluster *cluster, uint32_t partition)
+uint64_t recovery_heard_save(const struct cluster *cluster, uint32_t partition)
 {
-	const uint64_t rank = recovery_of(cluster)->offers.ranks[partition];
+	return recovery_of(cluster)->offers.heard_versions[partition];
+}
 
-	return rank != 0 && rank == recovery_newest_save(cluster, partition);
+bool recovery_is_holder(const struct cluster *cluster, const struct node *node, uint32_t partition)
+{
+	const struct node_instance instance = { node->id, node->generation };
+
+	return owner_of(cluster, partition) == node->id ||
+	       partition_entry_names(cluster_entry(cluster, partition), &instance);
+}
+
+uint32_t recovery_count_unsaved(const struct cluster *cluster, const struct node *node)
+{
+	const bool saves_replicas = node->health.traits & NODE_TRAIT_SAVES_REPLICAS;
+	uint32_t count = 0;
+
+	if (!node->health.counts_filed)
+		return 0;
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++)
+		count += saves_replicas ? recovery_is_holder(cluster, node, p)
+					: owner_of(cluster, p) == node->id;
+	return count - MIN(count, node->health.filed_count);
+}
+
+uint32_t recovery_saved_epoch(const struct cluster *cluster, uint32_t partition)
+{
+	return recovery_of(cluster)->offers.saved.epochs[partition];
 }
 
 void recovery_announce_filed(struct cluster *cluster, uint32_t count)
@@ -99,17 +128,27 @@ void recovery_recall_saved_table(struct cluster *cluster)
 {
 	struct recovery_offers *offers = &recovery_of(cluster)->offers;
 	struct node_instance saver;
-	struct cluster_table *table = cluster_recall_table(cluster, &offers->saved_table, &saver);
+	struct cluster_table *table = cluster_recall_table(cluster, &offers->saved.position, &saver);
 
 	if (!table)
 		return;
-	offers->saved_loss = table->loss;
-	offers->saved_copies = table->copies;
+	offers->saved.loss = table->loss;
+	offers->saved.copies = table->copies;
 	for (uint32_t p = 0; p < table->partition_count; p++) {
 		if (node_instance_equals(&table->entries[p].owner, &saver))
-			partition_set_add(&offers->saved_own, p);
+			partition_set_add(&offers->saved.own, p);
+		offers->saved.epochs[p] = table->entries[p].epoch;
 	}
 	free(table);
+}
+
+bool recovery_is_saved_replica(const struct cluster *cluster, uint32_t partition,
+			       uint32_t epoch_last)
+{
+	const struct recovery_saved_table *saved = &recovery_of(cluster)->offers.saved;
+
+	return saved->copies > 1 && !partition_set_has(&saved->own, partition) &&
+	       epoch_last <= saved->epochs[partition];
 }
 
 /* ---- this node's old copies ---- */
@@ -220,9 +259,45 @@ static bool keeps_items_for_owner(const struct cluster *cluster, uint32_t partit
 	       recovery_needs_snapshot(cluster, partition);
 }
 
+/* Adds the partitions of this node's file that the member at 'index' holds, if that member has not
+ * saved all its partitions. Returns whether there are any.
+ *
+ * Ranks cannot tell whether a replica was saved, because a replica's rank lacks the epoch.
+ */
+static bool collect_unsaved_at(const struct cluster *cluster, uint32_t index,
+			       struct partition_set *needed)
+{
+	const struct member *member = membership_living_at(cluster_members(cluster), index);
+	bool has_any = false;
+
+	if (!member || cluster_backups_wanted(cluster) == 0 ||
+	    recovery_count_unsaved(cluster, &member->node) == 0)
+		return false;
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
+		if (!recovery_offers_items(cluster, p) ||
+		    !recovery_is_holder(cluster, &member->node, p))
+			continue;
+		partition_set_add(needed, p);
+		has_any = true;
+	}
+	return has_any;
+}
+
+void recovery_collect_needed(const struct cluster *cluster, struct partition_set *needed)
+{
+	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
+		if (recovery_needs_snapshot(cluster, p))
+			partition_set_add(needed, p);
+	}
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++)
+		collect_unsaved_at(cluster, i, needed);
+}
+
 /* A node that is only stopped keeps the partitions in its file, and comes back. So it does not wait for a member that cannot save now. */
 const struct member *recovery_find_unsaved(const struct cluster *cluster)
 {
+	struct partition_set needed = { { 0 } };
+
 	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
 		const struct member *owner =
 			membership_find(cluster_members(cluster), owner_of(cluster, p));
@@ -232,6 +307,10 @@ const struct member *recovery_find_unsaved(const struct cluster *cluster)
 		if (!cluster_self(cluster)->is_returning ||
 		    (member_is_present(owner) && !has_trouble(owner, NODE_TROUBLE_SNAPSHOT)))
 			return owner;
+	}
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		if (!cluster_self(cluster)->is_returning && collect_unsaved_at(cluster, i, &needed))
+			return membership_at(cluster_members(cluster), i);
 	}
 	return NULL;
 }
@@ -269,14 +348,15 @@ bool recovery_stops_without_saves(const struct cluster *cluster, const struct no
 }
 
 /* A leaving member waits for saves only when all its copies are replaced. An earlier save would have to be repeated after each further move. */
-bool recovery_is_save_awaited(const struct cluster *cluster)
+bool recovery_is_save_awaited(const struct cluster *cluster, bool has_unfiled)
 {
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_living_at(cluster_members(cluster), i);
 
 		if (member && member->node.state == NODE_LEAVING &&
 		    !recovery_stops_without_saves(cluster, &member->node) &&
-		    !has_copies(cluster, member->node.id) && awaits_save(cluster, member))
+		    !has_copies(cluster, member->node.id) &&
+		    (has_unfiled || awaits_save(cluster, member)))
 			return true;
 	}
 	return false;
@@ -289,10 +369,7 @@ bool recovery_is_save_awaited(const struct cluster *cluster)
  */
 static bool must_know_all(const struct cluster *cluster, uint32_t partition)
 {
-	return !cluster_config_of(cluster)->self.health.settings.is_cache &&
-	       !recovery_at(cluster, partition)->is_forced &&
-	       recovery_at(cluster, partition)->claimed_epoch !=
-		       cluster_table_epoch(cluster_owners(cluster), partition);
+	return !recovery_is_in_cache(cluster) && !recovery_is_after_claim(cluster, partition);
 }
 
 /* Whether the member had expired at the table's entry 'index', and has not been back since. */
@@ -323,10 +400,10 @@ static bool was_gone_at_pass(const struct cluster *cluster, const struct member 
 static bool was_gone_at_save(const struct cluster *cluster, const struct member *member,
 			     uint32_t partition)
 {
-	const struct raft_position *saved = &recovery_of(cluster)->offers.saved_table;
+	const struct raft_position *saved = &recovery_of(cluster)->offers.saved.position;
 
 	return cluster_uses_table(cluster) &&
-	       partition_set_has(&recovery_of(cluster)->offers.saved_own, partition) &&
+	       partition_set_has(&recovery_of(cluster)->offers.saved.own, partition) &&
 	       raft_term_compare(saved->era, cluster_raft(cluster)->saved.base.era) == 0 &&
 	       is_gone_since(cluster, member, saved->index);
 }
@@ -339,7 +416,7 @@ static bool may_have_had_backups(const struct cluster *cluster)
 	return cluster_backups_wanted(cluster) > 0 ||
 	       (cluster_uses_table(cluster) &&
 		cluster_table_of(cluster)->copies_version >
-			recovery_of(cluster)->offers.saved_table.index);
+			recovery_of(cluster)->offers.saved.position.index);
 }
 
 /* Whether the member's file may have newer items of the partition than this node's. There are three
@@ -452,7 +529,7 @@ bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition)
 	struct gossip_offer offer;
 	char name[NODE_NAME_SIZE];
 
-	if (recovery_stage(cluster, partition) != RECOVERY_CLEARED)
+	if (recovery_is_in_cache(cluster) || recovery_stage(cluster, partition) != RECOVERY_CLEARED)
 		return false;
 	if (recovery_find_awaited_offer(cluster, partition))
 		return true;
@@ -461,7 +538,8 @@ bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition)
 	    offer.version <= recovery_of(cluster)->offers.best[partition])
 		return false;
 	gossip_forget_offer(cluster_change_gossip(cluster), partition, offer.instance.id);
-	if (recovery_pass(cluster, partition, epoch + 1, offer.instance.id) != 0)
+	if (recovery_pass(cluster, partition, MAX(epoch + 1, recovery_epoch_seen(cluster, partition)),
+			  offer.instance.id) != 0)
 		return false;
 	log_info(cluster_log(cluster), "cluster",
 		 "gives a partition to the member whose snapshot or old copy has its newest items",
@@ -472,12 +550,18 @@ bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition)
 
 /* ---- announcing this node's health ---- */
 
+/* Whether this node keeps its file up to date for the time after a crash, as only a store does. */
+static bool files_partitions(const struct cluster *cluster)
+{
+	return cluster_config_of(cluster)->has_snapshots && !recovery_is_in_cache(cluster);
+}
+
 /* Whether other members may need this node's file, which it announces as NODE_TROUBLE_OFFERS. That
- * ends when a leaving node has no copies left, and the new owners have saved its partitions.
+ * ends when a leaving node has no copies left, and the new holders have saved its partitions.
  */
 static bool may_offer(const struct cluster *cluster)
 {
-	if (!cluster_config_of(cluster)->has_snapshots)
+	if (!files_partitions(cluster))
 		return false;
 	if (!cluster_is_leaving(cluster) || cluster_intent(cluster)->is_keeping ||
 	    (cluster_self(cluster)->is_returning && recovery_of(cluster)->offers.old_count > 0))
@@ -487,7 +571,7 @@ static bool may_offer(const struct cluster *cluster)
 		    keeps_items_for_owner(cluster, p) || recovery_has_last_old_copy(cluster, p))
 			return true;
 	}
-	return false;
+	return recovery_find_unsaved(cluster) != NULL;
 }
 
 /* Whether this node has snapshots and may own partitions that it does not hold, which it announces
@@ -526,7 +610,9 @@ void recovery_announce_health(struct cluster *cluster, const struct node_health 
 	self.health.settings = configured->settings;
 	self.health.traits |= configured->traits;
 	self.health.has_old_copies = recovery_of(cluster)->offers.old_count > 0;
-	self.health.counts_filed = cluster_config_of(cluster)->has_snapshots;
+	self.health.counts_filed = files_partitions(cluster);
+	if (files_partitions(cluster))
+		self.health.traits |= NODE_TRAIT_SAVES_REPLICAS;
 	self.health.filed_count = recovery_of(cluster)->filed_count;
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }
@@ -544,15 +630,16 @@ static bool has_partition_to_recover(const struct cluster *cluster)
 	return false;
 }
 
-/* Whether the member owns a partition that has to stay in this node's file until the member saves
- * it.
+/* Whether the member owns a partition that this node no longer holds, and has to keep in its file
+ * until the member saves it.
  */
 static bool owes_save(const struct cluster *cluster, const struct member *member)
 {
 	if (!has_trouble(member, NODE_TROUBLE_OFFERS))
 		return false;
 	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
-		if (owner_of(cluster, p) == member->node.id && keeps_items_for_owner(cluster, p))
+		if (owner_of(cluster, p) == member->node.id && keeps_items_for_owner(cluster, p) &&
+		    !recovery_is_holder(cluster, cluster_self(cluster), p))
 			return true;
 	}
 	return false;

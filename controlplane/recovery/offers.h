@@ -5,6 +5,12 @@
  * a partition stays in a node's file until its owner offers it in the present epoch. So some file always has its newest saved items, and a
  * partition that no running node has is taken from the file with the highest rank.
  *
+ * Replicas are saved too, so a second file has the partition. A node that has given its copy away
+ * keeps it in its file until the new replicas are saved as well.
+ *
+ * A cache offers nothing and asks for no file, because any file but that of the last owner's clean
+ * stop may have values that were overwritten.
+ *
  * Thread safety: none; the control thread calls these.
  */
 #ifndef CONTROLPLANE_RECOVERY_OFFERS_H
@@ -24,20 +30,38 @@ void recovery_offer_snapshot(struct cluster *cluster, uint32_t partition, uint64
  */
 bool recovery_offers_items(const struct cluster *cluster, uint32_t partition);
 
-/* A partition takes the rank of its newest save along from owner to owner. The first function
- * returns that rank, and the second notes the rank that the former owner has sent.
+/* Notes that this node's file has every write of the partition up to 'version', or soon will. */
+void recovery_note_save(struct cluster *cluster, uint32_t partition, uint64_t version);
+
+/* Returns the highest such version that this node knows of any file. An owner sends it with each
+ * invitation, so that a returning node learns whether others have saved in its absence.
  */
 uint64_t recovery_newest_save(const struct cluster *cluster, uint32_t partition);
-void recovery_hear_of_save(struct cluster *cluster, uint32_t partition, uint64_t rank);
 
-/* Whether this node's file has the partition, and no newer save of it is known. */
-bool recovery_has_newest_save(const struct cluster *cluster, uint32_t partition);
+/* The first function notes the version of an invitation, and the second returns it. */
+void recovery_hear_of_save(struct cluster *cluster, uint32_t partition, uint64_t version);
+uint64_t recovery_heard_save(const struct cluster *cluster, uint32_t partition);
 
-/* Tells the members that this node's file has so many of the partitions that the node owns. */
+/* Whether the table names the node as the partition's owner, or names its process as a replica. */
+bool recovery_is_holder(const struct cluster *cluster, const struct node *node, uint32_t partition);
+
+/* Tells the members that this node's file has so many of the partitions that the node holds. */
 void recovery_announce_filed(struct cluster *cluster, uint32_t count);
+
+/* Counts the partitions that the node has to save, and has not announced as saved. */
+uint32_t recovery_count_unsaved(const struct cluster *cluster, const struct node *node);
+
+/* Returns the partition's epoch at the time when this node's snapshot was saved, or 0. */
+uint32_t recovery_saved_epoch(const struct cluster *cluster, uint32_t partition);
 
 /* Notes what the table said when this node's snapshot was saved. */
 void recovery_recall_saved_table(struct cluster *cluster);
+
+/* Whether another node owned the partition at that time, and this node's file knows of no later
+ * epoch. The file has the partition up to 'epoch_last'.
+ */
+bool recovery_is_saved_replica(const struct cluster *cluster, uint32_t partition,
+			       uint32_t epoch_last);
 
 /* ---- this node's old copies ---- */
 
@@ -77,11 +101,16 @@ void recovery_renew_offers(struct cluster *cluster);
 /* Whether this node's file has the partition, and its owner is not known to have saved it. */
 bool recovery_needs_snapshot(const struct cluster *cluster, uint32_t partition);
 
+/* Adds the partitions of this node's file that their owner or a replica has yet to save. */
+void recovery_collect_needed(const struct cluster *cluster, struct partition_set *needed);
+
 /* Returns a member that must save a partition before this node may leave with its disk, or NULL. */
 const struct member *recovery_find_unsaved(const struct cluster *cluster);
 
-/* Whether a leaving member has given everything away, and now waits for this node to save. */
-bool recovery_is_save_awaited(const struct cluster *cluster);
+/* Whether a leaving member has given everything away, and now waits for this node to save.
+ * 'has_unfiled' says that this node holds a partition which is not in its file.
+ */
+bool recovery_is_save_awaited(const struct cluster *cluster, bool has_unfiled);
 
 /* Whether a leaving node ends before the new owners have saved its partitions. It does so if the
  * cluster has replicas and the node will return, because its file keeps them until their save.

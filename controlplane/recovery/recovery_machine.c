@@ -11,6 +11,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/partition_entry.h"
 #include "controlplane/membership/partition_map.h"
+#include "controlplane/recovery/losses.h"
 #include "controlplane/recovery/recovery_state.h"
 #include "controlplane/table/cluster_table.h"
 #include "controlplane/util/state_machine.h"
@@ -116,24 +117,36 @@ void recovery_hold(struct cluster *cluster, uint32_t partition, bool is_held)
 	if (!is_held)
 		return;
 	state->is_unserved = false;
-	state->may_be_stale = false;
 	if (recovery_stage(cluster, partition) != RECOVERY_IDLE)
 		recovery_move(cluster, partition, RECOVERY_IDLE);
 }
 
 /* ---- asking the table ---- */
 
+bool recovery_is_after_claim(const struct cluster *cluster, uint32_t partition)
+{
+	const struct recovery_partition *state = recovery_at(cluster, partition);
+
+	return state->is_forced ||
+	       state->claimed_epoch == cluster_table_epoch(cluster_owners(cluster), partition);
+}
+
 /* In a cluster with backups, a recovery skips one epoch, while a failover takes the very next one.
  * A table that was made from snapshots may lack the last failover, and no two owners may serve in
  * one epoch. For example, the files say that a owns a partition in epoch 5, but b took it over in
  * epoch 6 and never saved. The node that recovers the partition gets epoch 7.
+ *
+ * After a claim, a store also skips RECOVERY_CLAIM_EPOCHS.
  */
 uint32_t recovery_epoch_seen(const struct cluster *cluster, uint32_t partition)
 {
 	const bool skips = recovery_stage(cluster, partition) == RECOVERY_CLEARED &&
 			   cluster_backups_wanted(cluster) > 0;
+	const uint32_t epoch = cluster_table_epoch(cluster_owners(cluster), partition) + skips;
 
-	return cluster_table_epoch(cluster_owners(cluster), partition) + skips;
+	if (skips && !cluster_is_cache(cluster) && recovery_is_after_claim(cluster, partition))
+		return epoch + RECOVERY_CLAIM_EPOCHS;
+	return epoch;
 }
 
 /* Enters PASSING, or TAKING if 'receiver' is 0. recovery_follow_command() then proposes the

@@ -74,6 +74,9 @@ bool recovery_is_cleared(const struct cluster *cluster, uint32_t partition);
 /* Whether the partition is TAKING or PASSING. */
 bool recovery_is_asking_for(const struct cluster *cluster, uint32_t partition);
 
+/* Whether this node recovers the partition without waiting for absent members, because it was claimed. */
+bool recovery_is_after_claim(const struct cluster *cluster, uint32_t partition);
+
 /* Returns the epoch after which this node may take the partition. */
 uint32_t recovery_epoch_seen(const struct cluster *cluster, uint32_t partition);
 

@@ -34,17 +34,26 @@ struct recovery_partition {
 	enum recovery_source source;
 	/* This verdict holds only while the partition is CLEARED. */
 	enum recovery_old_copy old_copy;
-	bool may_be_stale; /* This cache has deleted the items, so its snapshot must not bring them back. */
 	bool is_unserved; /* The partition was taken with the snapshot's items, and has not been held since. */
 
 	bool is_wait_logged; /* The log has named a dead member that may have the items. */
 };
 
+/* What the table said when this node's file was saved. It is all 0 for a file without a table. */
+struct recovery_saved_table {
+	struct raft_position position;
+	struct partition_set own; /* This node owned these partitions. */
+	uint32_t epochs[PARTITION_COUNT_MAX];
+	struct partition_loss loss;
+	uint32_t copies;
+};
+
 /* What this node's file has, and when the node asks for the files of others: see offers.h. */
 struct recovery_offers {
 	uint64_t ranks[PARTITION_COUNT_MAX]; /* See recovery_offer_snapshot(). */
-	/* See recovery_hear_of_save(). */
-	uint64_t heard_ranks[PARTITION_COUNT_MAX];
+	/* See recovery_note_save() and recovery_hear_of_save(). */
+	uint64_t saved_versions[PARTITION_COUNT_MAX];
+	uint64_t heard_versions[PARTITION_COUNT_MAX];
 	/* See recovery_offer_old_copy(). So many of these versions are not 0. */
 	uint64_t old_versions[PARTITION_COUNT_MAX];
 	uint32_t old_count;
@@ -52,12 +61,7 @@ struct recovery_offers {
 	uint64_t best[PARTITION_COUNT_MAX];
 	/* See recovery_note_loaded(). An epoch becomes 0 when its partition is taken or forgotten. */
 	uint32_t loaded_epochs[PARTITION_COUNT_MAX];
-	/* When the file was saved, the table was at this position, and gave this node these partitions. */
-	struct raft_position saved_table;
-	struct partition_set saved_own;
-	/* The table had these losses and this number of copies then. */
-	struct partition_loss saved_loss;
-	uint32_t saved_copies;
+	struct recovery_saved_table saved;
 	/* The member with this index was asked last, at this time. */
 	uint32_t asked;
 	uint64_t asked_ms;
@@ -82,6 +86,12 @@ struct recovery {
 static inline struct recovery *recovery_of(const struct cluster *cluster)
 {
 	return cluster_upper(cluster)->recovery;
+}
+
+/* Whether this node is a cache. cluster_is_cache() asks that of all members. */
+static inline bool recovery_is_in_cache(const struct cluster *cluster)
+{
+	return cluster_config_of(cluster)->self.health.settings.is_cache;
 }
 
 static inline struct recovery_partition *recovery_at(const struct cluster *cluster,

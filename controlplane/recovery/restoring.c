@@ -23,6 +23,7 @@ void recovery_expect_snapshot(struct cluster *cluster)
 {
 	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++)
 		recovery_at(cluster, p)->source = RECOVERY_LOADED_AT_START;
+	recovery_recall_saved_table(cluster);
 }
 
 void recovery_note_loaded(struct cluster *cluster, uint32_t partition, uint32_t epoch_last)
@@ -44,10 +45,12 @@ void recovery_begin_offering(struct cluster *cluster)
 	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
 
 	/* A founder keeps the items of its file. Any other node's file counts only in the cluster that it names. */
-	if (!cluster_intent(cluster)->is_founder &&
-	    (!snapshot || snapshot->cluster_id != gossip_cluster_id(cluster_gossip(cluster))))
-		memset(&recovery->offers, 0, sizeof(recovery->offers));
-	recovery_recall_saved_table(cluster);
+	if (!snapshot || snapshot->cluster_id != gossip_cluster_id(cluster_gossip(cluster))) {
+		if (cluster_intent(cluster)->is_founder)
+			recovery->offers.saved = (struct recovery_saved_table){ 0 };
+		else
+			memset(&recovery->offers, 0, sizeof(recovery->offers));
+	}
 	if (cluster_config_of(cluster)->has_snapshots)
 		gossip_offer(cluster_change_gossip(cluster), recovery->offers.best);
 }
@@ -74,9 +77,8 @@ bool recovery_pass_to_snapshot(struct cluster *cluster, uint32_t partition)
 	struct recovery_partition *state = recovery_at(cluster, partition);
 	uint32_t epoch = cluster_table_epoch(cluster_owners(cluster), partition);
 
-	/* A cache must not bring back older values when it takes another node's partition over, or has deleted its own. */
-	if (cluster_config_of(cluster)->self.health.settings.is_cache &&
-	    (!cluster_is_mine(cluster, partition) || state->may_be_stale))
+	/* A cache has only the partitions that it has loaded as their owner. */
+	if (recovery_is_in_cache(cluster) && !cluster_is_mine(cluster, partition))
 		return false;
 	if (recovery_pass_to_newer(cluster, partition))
 		return true;
@@ -169,8 +171,14 @@ enum recovery_snapshot_fate recovery_judge_snapshot(const struct cluster *cluste
 		return RECOVERY_SNAPSHOT_WAITS;
 	if (!recovery_is_cleared(cluster, partition))
 		return RECOVERY_SNAPSHOT_WAITS;
-	return cluster_table_epoch(owners, partition) > epoch_last ? RECOVERY_SNAPSHOT_IS_LAST
-								   : RECOVERY_SNAPSHOT_IS_GOOD;
+	if (!recovery_is_in_cache(cluster))
+		return cluster_table_epoch(owners, partition) > epoch_last
+			       ? RECOVERY_SNAPSHOT_IS_LAST
+			       : RECOVERY_SNAPSHOT_IS_GOOD;
+	return cluster_table_epoch(owners, partition) > epoch_last ||
+			       recovery_may_miss_failover(cluster)
+		       ? RECOVERY_SNAPSHOT_IS_OLD
+		       : RECOVERY_SNAPSHOT_IS_GOOD;
 }
 
 static bool has_rumor(const struct gossip_state *state, const struct membership_rumor *rumor)
@@ -204,7 +212,7 @@ bool recovery_may_miss_failover(const struct cluster *cluster)
 	struct gossip_state state;
 	bool has_crashed = false;
 
-	if (recovery_of(cluster)->offers.saved_table.era.number != 0 ||
+	if (recovery_of(cluster)->offers.saved.position.era.number != 0 ||
 	    cluster_backups_wanted(cluster) == 0 ||
 	    snapshot->cluster_id != gossip_cluster_id(cluster_gossip(cluster)) ||
 	    snapshot->cluster_id == 0)

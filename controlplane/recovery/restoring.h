@@ -5,7 +5,7 @@
  * recovery_judge_snapshot() until it gets a verdict, and then takes or forgets the items. They are
  * current if no other node has owned the partition since they were saved.
  *
- * Older items are better than none. If no running node has a partition, the recovering node passes
+ * In a store, older items are better than none. If no running node has a partition, the recovering node passes
  * it to the member with the newest file (offers.h). That member loads it, and takes it like one of
  * its own.
  */
@@ -19,7 +19,7 @@
 /* The node starts with a snapshot. No partition is served or taken empty until it is known whether the file has it. */
 void recovery_expect_snapshot(struct cluster *cluster);
 
-/* Notes that the partition was loaded at the start, and that this node had owned it up to
+/* Notes that the partition was loaded at the start, and that this node had held it up to
  * 'epoch_last'.
  */
 void recovery_note_loaded(struct cluster *cluster, uint32_t partition, uint32_t epoch_last);
@@ -61,7 +61,7 @@ enum recovery_snapshot_fate {
 	/* The partition has had no later owner, so the caller takes the items. */
 	RECOVERY_SNAPSHOT_IS_GOOD,
 	/* The partition has had later epochs, but no running node has their items. The caller takes
-	 * the older ones.
+	 * the older ones. A cache never gets this verdict.
 	 */
 	RECOVERY_SNAPSHOT_IS_LAST,
 	/* The partition has another owner or newer items, so the saved items are not served. */

@@ -48,7 +48,7 @@ void recovery_give_up_owner(struct cluster *cluster, uint32_t partition)
 {
 	if (recovery_of(cluster)->claimed_ms != cluster_now(cluster)) {
 		/* Members may have saved since they last told this node, so they are asked again. */
-		if (!cluster_config_of(cluster)->self.health.settings.is_cache)
+		if (!recovery_is_in_cache(cluster))
 			gossip_free_offers(cluster_change_gossip(cluster));
 		for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
 			if (!is_claimed(cluster, p))
@@ -89,14 +89,11 @@ int recovery_take_empty(struct cluster *cluster, uint32_t partition)
 		cluster_members(cluster), cluster_table_owner(cluster_owners(cluster), partition));
 	bool is_missed = !recovery_at(cluster, partition)->is_loss_accepted &&
 			 (!owner || !owner->node.health.settings.is_cache);
-	uint32_t epoch = recovery_epoch_seen(cluster, partition);
 	int result;
 
 	if (recovery_pass_to_snapshot(cluster, partition))
 		return 0;
-	if (!is_missed && !cluster_is_cache(cluster) && cluster_backups_wanted(cluster) > 0)
-		epoch += RECOVERY_CLAIM_EPOCHS;
-	result = recovery_take(cluster, partition, epoch);
+	result = recovery_take(cluster, partition, recovery_epoch_seen(cluster, partition));
 	if (result != 0)
 		return result;
 	if (is_missed)
@@ -148,7 +145,8 @@ static void take_back(struct cluster *cluster)
 	}
 	if (count > 0)
 		log_warning(cluster_log(cluster), "cluster",
-			    cluster_config_of(cluster)->has_snapshots
+			    cluster_config_of(cluster)->has_snapshots &&
+					    !recovery_is_in_cache(cluster)
 				    ? "serves partitions that it had before "
 				      "it ended, but empty: its snapshot "
 				      "is missing, or does not have them"
@@ -178,12 +176,13 @@ void recovery_tick_take_back(struct cluster *cluster)
 
 /* Whether all living members have told their offers, or RECOVERY_OFFERS_MS have passed. A store
  * waits without a limit for the partition of a removed owner, because nobody has accepted its loss.
- * The operator can end that wait by a claim.
+ * The operator can end that wait by a claim. A cache uses no offer, so it waits for none.
  */
 static bool has_waited_for_offers(const struct cluster *cluster, uint32_t partition)
 {
-	const struct member *untold = recovery_find_untold(cluster);
-	bool is_loss_unaccepted = !cluster_is_cache(cluster) && is_claimed(cluster, partition) &&
+	const struct member *untold =
+		recovery_is_in_cache(cluster) ? nullptr : recovery_find_untold(cluster);
+	bool is_loss_unaccepted = is_claimed(cluster, partition) &&
 				  !recovery_at(cluster, partition)->is_loss_accepted;
 
 	if (untold &&

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Writes one partition after the other, and reads ahead while the workers apply what was read. */
+/* Reads ahead while the workers apply what was read. */
 #include "controlplane/snapshot/kept_file.h"
 
 #include <errno.h>
@@ -7,17 +7,8 @@
 #include <sys/param.h>
 
 #include "dataplane/inspect/inspect_memory.h"
-#include "storage/base/prng.h"
 
-/* So many items are fetched from memory together. */
-#define GROUP_SIZE 16u
 #define SECTIONS_AHEAD 8u
-
-/* A cluster never changes the way in which it places keys, so its id stands for that too. */
-static uint64_t make_file_id(uint64_t cluster_id)
-{
-	return prng_digest(cluster_id, KEPT_VERSION);
-}
 
 static uint32_t count_partitions(const struct kept_file_options *options)
 {
@@ -28,133 +19,6 @@ static bool may_go_on(const struct kept_file_options *options, FILE *file)
 {
 	return !options->goes_on || options->goes_on(options->context, (uint64_t)ftello(file));
 }
-
-/* ---- saving ---- */
-
-static bool is_for_file(const struct kept_file_options *options, uint32_t partition)
-{
-	return partition_is_copy(dataplane_partition(options->dataplane, partition)) &&
-	       !last_copy_is_here(options->copies, options->cluster, partition, true);
-}
-
-/* A kept copy still merges, and any other copy has a role. */
-static bool is_old_copy(const struct kept_file_options *options, uint32_t partition)
-{
-	return is_for_file(options, partition) &&
-	       manager_view(options->copies, partition).role == MANAGER_IDLE &&
-	       !partition_is_merging(dataplane_partition(options->dataplane, partition));
-}
-
-static uint64_t count_records(const struct kept_file_options *options)
-{
-	uint64_t count = 0;
-
-	for (uint32_t p = 0; p < count_partitions(options); p++) {
-		if (is_for_file(options, p))
-			count += dataplane_room_needed(options->dataplane, p).entries;
-	}
-	return count;
-}
-
-bool kept_file_is_due(const struct kept_file_options *options)
-{
-	bool has_copies = count_records(options) > 0;
-
-	/* An old copy without items shows that they were deleted. */
-	for (uint32_t p = 0; p < count_partitions(options); p++)
-		has_copies = has_copies || is_old_copy(options, p);
-	return cluster_self(options->cluster)->is_returning &&
-	       cluster_backups_wanted(options->cluster) > 0 && has_copies;
-}
-
-/* Fills the section with the next items. The scan stays at the first one that does not fit. */
-static void fill_section(struct kept_section *section, const struct partition *partition,
-			 struct partition_scan *scan)
-{
-	struct sync_batch_writer writer = { .bytes = section->contents,
-					    .size_max = KEPT_CONTENTS_SIZE_MAX };
-	bool is_full = false;
-
-	while (!is_full && !partition_scan_is_done(scan)) {
-		const struct item *items[GROUP_SIZE];
-		const uint32_t count =
-			partition_scan_next(partition, scan, GROUP_SIZE, items, GROUP_SIZE);
-
-		for (uint32_t i = 0; i < count; i++)
-			item_prefetch(items[i]);
-		for (uint32_t i = 0; i < count && !is_full; i++) {
-			const struct record record = record_of_item(items[i]);
-
-			if ((item_flags(items[i]) & ITEM_TOMBSTONE) ||
-			    partition_is_flushed(partition, items[i], 0))
-				continue;
-			is_full = writer.count == KEPT_RECORD_COUNT_MAX ||
-				  !sync_batch_writer_add(&writer, &record);
-			if (is_full)
-				scan->next = items[i]->slot;
-		}
-	}
-	section->head.kind = SNAPSHOT_ITEMS;
-	section->head.count = writer.count;
-	section->head.size = (uint32_t)writer.size;
-}
-
-static bool write_partition(const struct kept_file_options *options, FILE *file,
-			    struct kept_section *section, uint32_t number)
-{
-	const struct partition *partition = dataplane_partition(options->dataplane, number);
-	struct kept_end end = { .generation = cluster_self(options->cluster)->generation,
-				.version = partition_version(partition),
-				.flush_at_ms = partition_flush_at_ms(partition) };
-	struct partition_scan scan;
-
-	section->head.partition = number;
-	section->head.flags = is_old_copy(options, number) ? KEPT_IS_OLD : 0;
-	partition_scan_open(partition, &scan);
-	while (!partition_scan_is_done(&scan)) {
-		if (!may_go_on(options, file))
-			return true;
-		fill_section(section, partition, &scan);
-		end.record_count += section->head.count;
-		if (section->head.count > 0 && !kept_section_write(file, section))
-			return false;
-	}
-	if (section->head.flags != KEPT_IS_OLD)
-		return true;
-	section->head.kind = SNAPSHOT_CHANGES;
-	section->head.count = 0;
-	section->head.size = sizeof(end);
-	memcpy(section->contents, &end, sizeof(end));
-	return kept_section_write(file, section);
-}
-
-static bool write_sections(const struct kept_file_options *options, FILE *file,
-			   struct kept_section *section)
-{
-	section->head = (struct snapshot_section){
-		.kind = SNAPSHOT_PARTITIONS,
-		.count = (uint32_t)MIN(count_records(options), UINT32_MAX),
-		.file = make_file_id(gossip_cluster_id(cluster_gossip(options->cluster))),
-	};
-	if (fputs(KEPT_MAGIC, file) == EOF || !kept_section_write(file, section))
-		return false;
-	for (uint32_t p = 0; p < count_partitions(options); p++) {
-		if (is_for_file(options, p) && !write_partition(options, file, section, p))
-			return false;
-	}
-	return fflush(file) == 0;
-}
-
-int kept_file_save(const struct kept_file_options *options, FILE *file)
-{
-	struct kept_section *section = malloc(sizeof(*section));
-	const int result = section && write_sections(options, file, section) ? 0 : -errno;
-
-	free(section);
-	return result;
-}
-
-/* ---- loading ---- */
 
 struct kept_load {
 	const struct kept_file_options *options;
@@ -311,7 +175,7 @@ uint64_t kept_file_load(const struct kept_file_options *options, FILE *file,
 		return 0;
 	load->options = options;
 	load->loaded = loaded;
-	load_sections(load, file, make_file_id(config->snapshot->cluster_id));
+	load_sections(load, file, kept_make_file_id(config->snapshot->cluster_id));
 	for (uint32_t i = 0; i < SECTIONS_AHEAD; i++)
 		await_command(load, &load->commands[i]);
 	count = load->records_applied;

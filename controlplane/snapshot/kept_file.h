@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Carries a node's copies over its restart, so that it is then sent only what has changed.
+/* Loads FILE.kept, in which release 0.7.0 has left its replicas at a stop. No node writes it any more.
  *
  * The file is only a hint, like the kept copies that come from it (copies/spare_copy.h). It may be
- * old, and may end anywhere. So it is never synced, and no fault of it fails a stop or a start.
+ * old, and may end anywhere. So no fault of it fails a start.
  *
  * An old copy that is read to its end is an old copy again, and so a last resort.
  */
@@ -17,7 +17,6 @@
 
 struct kept_file_options {
 	const struct cluster *cluster;
-	const struct replica_manager *copies;
 	struct dataplane *dataplane;
 	/* This is asked before each section, with the bytes so far. False ends the work. It may be NULL. */
 	bool (*goes_on)(void *context, uint64_t bytes);
@@ -25,12 +24,6 @@ struct kept_file_options {
 	void (*wait)(void *context);
 	void *context;
 };
-
-/* Whether this node will return to its cluster, and has copies that its last save leaves out. */
-bool kept_file_is_due(const struct kept_file_options *options);
-
-/* Writes those copies to an empty file, after the workers have stopped. Returns 0 or -errno. */
-int kept_file_save(const struct kept_file_options *options, FILE *file);
 
 /* Loads the sections behind the magic, after the snapshot and before the node joins. It leaves out
  * the snapshot's partitions, and ends when room is short. Each partition that it adds to 'loaded'

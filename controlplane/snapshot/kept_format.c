@@ -2,6 +2,14 @@
 /* Checks all of a section before any of its records is used. */
 #include "controlplane/snapshot/kept_format.h"
 
+#include "storage/base/prng.h"
+
+/* A cluster never changes the way in which it places keys, so its id stands for that too. */
+uint64_t kept_make_file_id(uint64_t cluster_id)
+{
+	return prng_digest(cluster_id, KEPT_VERSION);
+}
+
 /* The file is never synced, so a power cut can leave zeros in it. Such a file has to go as well. */
 bool kept_magic_read(FILE *file)
 {
@@ -40,13 +48,4 @@ bool kept_section_read(FILE *file, uint64_t id, struct kept_section *section)
 	if (head->kind == SNAPSHOT_CHANGES)
 		return head->size == sizeof(struct kept_end);
 	return head->kind == SNAPSHOT_ITEMS ? read_records(section) : head->size == 0;
-}
-
-bool kept_section_write(FILE *file, const struct kept_section *section)
-{
-	uint8_t bytes[SNAPSHOT_SECTION_HEAD_SIZE];
-
-	snapshot_section_seal(bytes, &section->head, section->contents);
-	return fwrite(bytes, sizeof(bytes), 1, file) == 1 &&
-	       fwrite(section->contents, 1, section->head.size, file) == section->head.size;
 }

@@ -5,9 +5,6 @@
  * empty, and its count says how many records follow. Each other one has records of one partition,
  * as a full sync sends them. The sections of an old copy have the flag KEPT_IS_OLD, and are followed
  * by one of the kind SNAPSHOT_CHANGES with a struct kept_end.
- *
- * No release has to read the file of another one: a release that changes
- * the format raises KEPT_VERSION.
  */
 #ifndef CONTROLPLANE_SNAPSHOT_KEPT_FORMAT_H
 #define CONTROLPLANE_SNAPSHOT_KEPT_FORMAT_H
@@ -44,6 +41,9 @@ struct kept_section {
 	struct record records[KEPT_RECORD_COUNT_MAX];
 };
 
+/* Returns the id that the sections of a member of this cluster have. */
+uint64_t kept_make_file_id(uint64_t cluster_id);
+
 /* Reads the magic. Returns true also for a file that ends within it. */
 bool kept_magic_read(FILE *file);
 
@@ -51,8 +51,5 @@ bool kept_magic_read(FILE *file);
  * section that is cut, damaged or foreign, or has anything but items.
  */
 bool kept_section_read(FILE *file, uint64_t id, struct kept_section *section);
-
-/* Returns false, with errno, if the section could not be written. */
-bool kept_section_write(FILE *file, const struct kept_section *section);
 
 #endif

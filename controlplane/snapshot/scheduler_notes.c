@@ -69,6 +69,7 @@ static void forget_file(struct snapshot_scheduler *scheduler, bool is_gone)
 	scheduler->status.head =
 		(struct snapshot_head){ .id = is_gone ? 0 : scheduler->status.head.id };
 	memset(scheduler->ledger.filed, 0, sizeof(scheduler->ledger.filed));
+	partition_set_clear(&scheduler->scanned);
 	for (uint32_t p = 0; is_gone && p < scheduler->ledger.partition_count; p++) {
 		if (!snapshot_restore_row(scheduler->options.restore, p))
 			recovery_offer_snapshot(scheduler->options.cluster, p, 0);

@@ -16,6 +16,18 @@ uint64_t scheduler_version_of(const struct snapshot_scheduler *scheduler, uint32
 	return partition_version(dataplane_partition(scheduler->options.dataplane, partition));
 }
 
+/* Whether this node has a whole copy of a partition that it does not serve. A copy that has ended
+ * counts only at a stop, where it saves the node's next start from being sent all items.
+ */
+static bool has_replica(const struct snapshot_scheduler *scheduler, uint32_t partition)
+{
+	const struct manager_view view = manager_view(scheduler->options.copies, partition);
+
+	return view.is_in_step || (scheduler->is_stopped && view.is_old_copy) ||
+	       last_copy_is_here(scheduler->options.copies, scheduler->options.cluster, partition,
+				 scheduler->is_stopped);
+}
+
 /* The file notes the new epoch before the node takes a partition back. Otherwise it would look
  * stale after a second crash.
  */
@@ -35,14 +47,16 @@ static struct snapshot_tenure find_tenure(const struct snapshot_scheduler *sched
 		return (struct snapshot_tenure){ row->epoch, row->epoch_last, breaks };
 	if (snapshot_restore_is_old(scheduler->options.restore, p) && !is_held)
 		return (struct snapshot_tenure){ 0 };
+	/* The next start would serve such a copy, although it may lack the last writes. */
+	if (scheduler_is_of_cache(scheduler) && is_owned && !is_held)
+		return (struct snapshot_tenure){ 0 };
 	/* In the middle of a hand-over, which may still fail. Either the map or the service changes first. */
 	if (is_held != is_owned && scheduler->ledger.present[p].epoch_last != 0 &&
 	    scheduler->ledger.present[p].breaks == breaks)
 		return scheduler->ledger.present[p];
 	if (is_held && is_owned)
 		return (struct snapshot_tenure){ epoch, epoch, breaks };
-	if (!last_copy_is_here(scheduler->options.copies, scheduler->options.cluster, p,
-			       scheduler->is_stopped))
+	if (!has_replica(scheduler, p))
 		return (struct snapshot_tenure){ 0 };
 	/* The map may already have a later epoch than this copy. With that epoch the row would rank above newer ones. */
 	return (struct snapshot_tenure){
@@ -59,13 +73,13 @@ bool scheduler_look_at_partitions(struct snapshot_scheduler *scheduler)
 	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
 		struct snapshot_tenure *known = &scheduler->ledger.present[p];
 		const struct snapshot_tenure found = find_tenure(scheduler, p);
+		const struct manager_view view = manager_view(scheduler->options.copies, p);
 
 		if (found.epoch != 0 || counts_departures)
 			has_moved |= (known->epoch == 0) != (found.epoch == 0) ||
 				     known->breaks != found.breaks;
-		if (found.epoch != known->epoch)
-			scheduler->has_save_due[p] =
-				manager_view(scheduler->options.copies, p).has_save_due;
+		if (view.role == MANAGER_FOLLOWING && !view.is_in_step && !view.has_move_target)
+			scheduler->receiving_ms = now_of(scheduler);
 		scheduler->departures[p] += known->epoch != 0 && found.epoch == 0;
 		*known = found;
 		if (cluster_table_owner(cluster_owners(scheduler->options.cluster), p) !=
@@ -126,7 +140,7 @@ void scheduler_look_at_restarts(struct snapshot_scheduler *scheduler)
 	}
 }
 
-/* Whether the node has items that it has not loaded: it serves them, or keeps their last copy. */
+/* Whether the node has items that it has not loaded: it serves them, or is their replica. */
 static bool has_new_items(const struct snapshot_scheduler *scheduler)
 {
 	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {

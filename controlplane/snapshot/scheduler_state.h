@@ -65,7 +65,10 @@ struct snapshot_scheduler {
 	uint32_t departures[PARTITION_COUNT_MAX]; /* how often each partition has left */
 	uint64_t givers
 		[PARTITION_COUNT_MAX]; /* the last other node that owned each partition; 0 = none */
-	bool has_save_due[PARTITION_COUNT_MAX]; /* See struct manager_view. */
+	/* The save that wrote the file has read these partitions from memory, and has not copied them. */
+	struct partition_set scanned;
+	/* At this time a replica was last on its way to this node. */
+	uint64_t receiving_ms;
 	uint64_t note_at_ms;                    /* earliest */
 	bool is_marked;                         /* the file says that it is outdated */
 	uint64_t versions[PARTITION_COUNT_MAX]; /* the file has all writes up to these */
@@ -79,6 +82,12 @@ struct snapshot_scheduler {
 static inline uint64_t now_of(const struct snapshot_scheduler *scheduler)
 {
 	return world_now_ms(scheduler->options.world);
+}
+
+/* A cache uses only the file of a clean stop, so it saves no items by itself before that. */
+static inline bool scheduler_is_of_cache(const struct snapshot_scheduler *scheduler)
+{
+	return cluster_config_of(scheduler->options.cluster)->self.health.settings.is_cache;
 }
 
 uint64_t scheduler_version_of(const struct snapshot_scheduler *scheduler, uint32_t partition);

@@ -72,9 +72,12 @@ static int add_item(struct conversion *conversion, struct snapshot_record record
 	const uint32_t partition = wire_place_key(record.key, record.key_size,
 						  options->partition_count, options->has_slots);
 	struct bucket *bucket = &conversion->buckets[partition];
-	const uint32_t size = bucket->section.size + (uint32_t)snapshot_record_size(&record);
+	uint32_t size;
 	uint8_t *end;
 
+	/* The id is a version of the old partition, so another value may have it too. */
+	record.parts_id = 0;
+	size = bucket->section.size + (uint32_t)snapshot_record_size(&record);
 	if (!snapshot_buffer_hold(&bucket->buffer, SNAPSHOT_ROOM_BEFORE +
 							   MAX(size, conversion->block_size) +
 							   SNAPSHOT_ROOM_BEHIND))

@@ -28,7 +28,11 @@ enum snapshot_outcome snapshot_found_verify(struct snapshot_found *found, const 
 void snapshot_found_warn(const struct snapshot_found *found, const char *path,
 			 const struct log *log)
 {
-	if (found->is_left_out)
+	if (found->is_dropped && found->reader.head.items > 0)
+		log_info(log, "snapshot",
+			 "starts empty, because a cache uses saved items only after a clean stop",
+			 "path=\"%s\"", path);
+	if (found->is_left_out && !found->is_cache)
 		log_warning(log, "snapshot",
 			    "items were left out, because they were not saved in this cluster. The "
 			    "next save "
@@ -39,7 +43,7 @@ void snapshot_found_warn(const struct snapshot_found *found, const char *path,
 		log_warning(
 			log, "snapshot",
 			"a member of a cluster has saved this file, but this node has no "
-			"cluster.listen: it runs by itself, with that member's items only. If that "
+			"cluster.listen: it runs by itself, with at most that member's items. If that "
 			"is a mistake, start it with its cluster options. The first write or "
 			"godwitctl snapshot save renames the file to FILE.DATE: then stop the node "
 			"and swap the two files, or the cluster loses these items",
@@ -86,7 +90,7 @@ static enum snapshot_outcome read_cluster(struct snapshot_found *found,
 
 	found->kept.head = &found->reader.head;
 	found->is_of_member = info->cluster && options->cluster_listen.port == 0;
-	found->kept.has_items = found->reader.head.items > 0;
+	found->kept.has_items = found->reader.head.items > 0 && !found->is_dropped;
 	if (!info->cluster || found->is_of_member)
 		return SNAPSHOT_GOOD;
 	found->kept = (struct cluster_snapshot){
@@ -142,6 +146,24 @@ void snapshot_found_take_partitions(struct options *options, uint32_t planned)
 	snapshot_found_close(&found);
 }
 
+/* A cache must never bring an old value back. So it uses only a file that its last process has
+ * written at its stop, and no former partition of that. Without its cluster, a member cannot find
+ * out whether another node has owned a partition since.
+ */
+static void drop_stale_rows(struct snapshot_found *found, const struct options *options)
+{
+	struct snapshot_info *info = &found->info;
+
+	found->is_cache = options->storage_mode == OPTION_MODE_CACHE;
+	if (!found->is_cache)
+		return;
+	found->is_dropped =
+		info->is_outdated || (info->cluster && options->cluster_listen.port == 0);
+	info->previous_count = 0;
+	if (found->is_dropped)
+		info->row_count = 0;
+}
+
 enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const char *path,
 					  const struct options *options)
 {
@@ -156,6 +178,7 @@ enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const ch
 		outcome = snapshot_reader_info(&found->reader, &found->info);
 	if (outcome != SNAPSHOT_GOOD)
 		return outcome;
+	drop_stale_rows(found, options);
 	if (found->info.partition_count == options->storage_partitions &&
 	    found->reader.head.has_slots == has_slots)
 		return read_cluster(found, options);

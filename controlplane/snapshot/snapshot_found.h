@@ -19,6 +19,9 @@ struct snapshot_found {
 	struct snapshot_salvage salvage;
 	/* The file has items, and the node joins another cluster, which has other partitions. */
 	bool is_left_out;
+	bool is_cache; /* This node is one, whatever has saved the file. */
+	/* This node is a cache, and others may have overwritten the file's items, so 'info' has no rows. */
+	bool is_dropped;
 	/* A single node has saved items in other partitions than this node places them in. The file
 	 * cannot be loaded before snapshot_convert() has rewritten it.
 	 */

@@ -175,10 +175,14 @@ static void save_block(struct scanner *scanner, struct snapshot_scan *scan)
 static void conclude(struct snapshot_items *items, const struct snapshot_scan *scan,
 		     struct snapshot_partition *row)
 {
+	/* The plan has a version only for a row that was loaded, whose lag then stays. */
+	const uint64_t whole_version =
+		row->version != 0 ? snapshot_partition_whole_version(row) : scan->begun_version;
 	struct partition_stats stats;
 
 	partition_stats(scan->partition, &stats);
 	row->version = MAX(stats.version_last, row->version);
+	row->version_lag = row->version - MIN(whole_version, row->version);
 	row->flushed = partition_flushed(scan->partition);
 	row->flush_at_ms = snapshot_shift_time(partition_flush_at_ms(scan->partition),
 					       items->options->clock.calendar_ahead_ms);

@@ -93,18 +93,30 @@ static void mark_as_hash(struct block *block, uint8_t *end)
 	record->has_xmeta = true;
 }
 
-/* As an upload would have left it: the parts first. The version has no other value of this partition, so it is as good as a number of an upload. */
-static void add_large(struct block *block, uint32_t partition, const struct snapshot_record *from)
+/* Makes the records that an upload would have left, with the parts first.
+ *
+ * An upload takes a version for its id, and the next ones for its parts, unless other writes come in
+ * between. So with the saved id, the parts usually equal those of the other copies. Without it, the
+ * item's version serves for both, because no other value of this partition has that.
+ */
+static void add_large(struct block *block, const struct snapshot_partition *row,
+		      const struct snapshot_record *from)
 {
-	const struct large_manifest manifest = large_manifest_plan(from->version, from->value_size);
+	const uint32_t partition = row->partition;
+	struct large_manifest manifest = large_manifest_plan(from->version, from->value_size);
+	const bool has_id = from->parts_id > row->flushed && from->parts_id < from->version &&
+			    from->version - from->parts_id > large_part_count(&manifest);
 	uint8_t *bytes;
 
+	if (has_id)
+		manifest.id = from->parts_id;
 	for (uint32_t i = 0; i < large_part_count(&manifest); i++) {
 		const struct large_range range = large_part_range(&manifest, i);
+		const uint64_t version = has_id ? manifest.id + 1 + i : from->version;
 
 		bytes = take_room(block);
 		write_part_key(bytes, partition, manifest.id, i);
-		*load_add_record(block) = (struct record){ .version = from->version,
+		*load_add_record(block) = (struct record){ .version = version,
 							   .key = bytes,
 							   .key_size = LARGE_PART_KEY_SIZE,
 							   .value = from->value + range.offset,
@@ -183,7 +195,7 @@ static void add_item(struct load *load, struct block *block, const struct snapsh
 	}
 	record->expires_at_ms = load_item_time(load->options, record->expires_at_ms);
 	if (is_large(load->options, record))
-		add_large(block, row->partition, record);
+		add_large(block, row, record);
 	else if (record->is_hash)
 		add_small_hash(block, record);
 	else

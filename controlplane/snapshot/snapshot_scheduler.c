@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <rte_common.h>
 
@@ -22,6 +23,8 @@
 #define CHANGE_MS 2000u
 /* While a plan has further moves for this node, that save waits for the last of them, but for so long at most. */
 #define PLAN_MS 300000u
+/* The replicas of a repair follow each other within this time. */
+#define PAUSE_MS 200u
 /* A correction of the calendar by more than this counts as such a change. */
 #define MISDATED_MS 2000
 /* Saves in a row that are begun anew because somebody has interfered. */
@@ -122,6 +125,11 @@ static void succeed(struct snapshot_scheduler *scheduler, const struct snapshot_
 	const struct snapshot_plan *plan = snapshot_save_plan(scheduler->save);
 
 	snapshot_ledger_file(&scheduler->ledger, plan);
+	partition_set_clear(&scheduler->scanned);
+	for (uint32_t i = 0; i < plan->count; i++) {
+		if (plan->rows[i].epoch_last != 0)
+			partition_set_add(&scheduler->scanned, plan->rows[i].partition);
+	}
 	if (!scheduler->is_rewriting)
 		offer_file(scheduler, plan);
 	scheduler->orphans_kept = scheduler->orphans_planned;
@@ -155,6 +163,19 @@ static void succeed(struct snapshot_scheduler *scheduler, const struct snapshot_
 			    "partitions=%u", result->dropped);
 }
 
+static void plan_row(struct snapshot_scheduler *scheduler, struct snapshot_partition *row)
+{
+	const struct snapshot_partition *loaded =
+		snapshot_restore_row(scheduler->options.restore, row->partition);
+
+	if (loaded) {
+		row->version = loaded->version;
+		row->version_lag = loaded->version_lag;
+	}
+	recovery_note_save(scheduler->options.cluster, row->partition,
+			   scheduler->versions_planned[row->partition]);
+}
+
 static void begin_save(struct snapshot_scheduler *scheduler)
 {
 	const struct snapshot_head date =
@@ -185,13 +206,13 @@ static void begin_save(struct snapshot_scheduler *scheduler)
 	snapshot_ledger_plan(&scheduler->ledger, &scheduler->plan);
 	scheduler->plan.is_outdated =
 		snapshot_restore_suspects_loss(scheduler->options.restore) ||
+		(scheduler_is_of_cache(scheduler) && !scheduler->is_stopped) ||
 		(scheduler_marks_in_advance(scheduler) && !scheduler_is_waiting(scheduler));
 	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++)
 		scheduler->versions_planned[p] =
 			RTE_MAX(scheduler_version_of(scheduler, p), loaded_version(scheduler, p));
 	for (uint32_t i = 0; i < scheduler->plan.count; i++)
-		scheduler->plan.rows[i].version =
-			loaded_version(scheduler, scheduler->plan.rows[i].partition);
+		plan_row(scheduler, &scheduler->plan.rows[i]);
 	error = snapshot_save_begin(&scheduler->save, &options, &scheduler->plan);
 	if (error != 0)
 		fail(scheduler, error);
@@ -245,12 +266,13 @@ static void confirm_save(struct snapshot_scheduler *scheduler)
 	const struct cluster *cluster = scheduler->options.cluster;
 
 	scheduler->is_confirmed = true;
-	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
-		/* A node that still waits cannot know what the new owners have saved. */
-		if ((scheduler->is_rewriting && recovery_offers_items(cluster, p)) ||
-		    (scheduler_stays_member(cluster) && recovery_needs_snapshot(cluster, p)))
+	/* A node that still waits cannot know what the new owners have saved. */
+	for (uint32_t p = 0; scheduler->is_rewriting && p < scheduler->ledger.partition_count; p++) {
+		if (recovery_offers_items(cluster, p))
 			partition_set_add(&plan->previous, p);
 	}
+	if (scheduler_stays_member(cluster))
+		recovery_collect_needed(cluster, &plan->previous);
 	snapshot_ledger_confirm(&scheduler->ledger, plan);
 	plan->is_outdated |= has_missed_writes(scheduler, plan);
 	if (scheduler->is_rewriting)
@@ -301,10 +323,35 @@ static bool spares_file(const struct snapshot_scheduler *scheduler)
 	       !scheduler->watch.trouble;
 }
 
+/* Whether the file has the partition, and no other file is known to be newer for more than its
+ * schedule. That also holds if the partition has been away, as in a restart, and nobody has saved
+ * it meanwhile.
+ */
+static bool is_in_own_file(const struct snapshot_scheduler *scheduler, uint32_t partition)
+{
+	const struct cluster *cluster = scheduler->options.cluster;
+
+	return snapshot_ledger_covers(&scheduler->ledger, partition) ||
+	       (cluster_backups_wanted(cluster) > 0 &&
+		partition_set_has(&scheduler->scanned, partition) &&
+		scheduler->versions[partition] >= recovery_heard_save(cluster, partition));
+}
+
+static bool is_unfiled(const struct snapshot_scheduler *scheduler, uint32_t partition)
+{
+	return scheduler->ledger.present[partition].epoch_last != 0 &&
+	       !is_in_own_file(scheduler, partition);
+}
+
 static bool is_awaited(const struct snapshot_scheduler *scheduler)
 {
-	return scheduler->status.error == 0 && !scheduler->save &&
-	       recovery_is_save_awaited(scheduler->options.cluster);
+	bool has_unfiled = false;
+
+	if (scheduler->status.error != 0 || scheduler->save || scheduler_is_of_cache(scheduler))
+		return false;
+	for (uint32_t p = 0; p < scheduler->ledger.partition_count && !has_unfiled; p++)
+		has_unfiled = is_unfiled(scheduler, p);
+	return recovery_is_save_awaited(scheduler->options.cluster, has_unfiled);
 }
 
 /* The table names a new owner some milliseconds before it holds the partition. A save that began in between would have to be repeated. */
@@ -345,17 +392,7 @@ static bool is_filed_by(const struct member *giver)
 	       !(giver->node.health.troubles & NODE_TROUBLE_SNAPSHOT);
 }
 
-/* Whether the file has the partition's newest save. That is also so if the partition has come back
- * from a replica, and nobody has saved it meanwhile.
- */
-static bool is_in_own_file(const struct snapshot_scheduler *scheduler, uint32_t partition)
-{
-	return snapshot_ledger_covers(&scheduler->ledger, partition) ||
-	       (scheduler->has_save_due[partition] &&
-		recovery_has_newest_save(scheduler->options.cluster, partition));
-}
-
-/* Whether the partition is on its way to another owner, or may move again when a member's restart is
+/* Whether the plan takes the partition away from this node, or may do so when a member's restart is
  * over. Otherwise it has come to stay.
  */
 static bool is_passing(const struct snapshot_scheduler *scheduler, uint32_t partition)
@@ -363,31 +400,37 @@ static bool is_passing(const struct snapshot_scheduler *scheduler, uint32_t part
 	const struct cluster *cluster = scheduler->options.cluster;
 	const struct partition_goal *goal = placement_goal(cluster, partition);
 
-	return scheduler->is_member_restarting || !cluster_is_mine(cluster, partition) ||
-	       (goal && goal->moves_owner && goal->nodes[0] != cluster_self_id(cluster));
+	return scheduler->is_member_restarting ||
+	       (goal && !partition_goal_names(goal, cluster_self_id(cluster)));
+}
+
+/* A repair has no plan, so its end shows only in that no further replica arrives. */
+static bool expects_partitions(const struct snapshot_scheduler *scheduler)
+{
+	return placement_expects_moves(scheduler->options.cluster) ||
+	       now_of(scheduler) < scheduler->receiving_ms + PAUSE_MS;
 }
 
 /* Returns when a save is due for the partitions that have come or gone. A node saves what has come
- * to stay and is not in its own file, because the disk of any other node may have been replaced.
+ * to stay and is not in its own file, because the disk of any other node may be lost.
  * Each save writes all partitions, so the moves of one plan share a save.
  */
 static uint64_t find_due_for_moves(const struct snapshot_scheduler *scheduler, bool has_moved)
 {
 	const struct cluster *cluster = scheduler->options.cluster;
-	const struct snapshot_ledger *ledger = &scheduler->ledger;
-	bool is_needed = has_moved &&
-			 (cluster_backups_wanted(cluster) == 0 || scheduler_has_orphans(scheduler));
+	const bool has_replicas = cluster_backups_wanted(cluster) > 0;
+	bool is_needed = has_moved && (!has_replicas || scheduler_has_orphans(scheduler));
 
-	for (uint32_t p = 0; p < ledger->partition_count; p++) {
-		if (ledger->present[p].epoch_last == 0 || is_in_own_file(scheduler, p))
+	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
+		if (!is_unfiled(scheduler, p))
 			continue;
 		if (!is_filed_by(membership_find(cluster_members(cluster), scheduler->givers[p])))
 			return now_of(scheduler) + CHANGE_MS;
-		is_needed |= !scheduler->has_save_due[p] || !is_passing(scheduler, p);
+		is_needed |= !has_replicas || !is_passing(scheduler, p);
 	}
 	if (!is_needed)
 		return NEVER;
-	return now_of(scheduler) + (placement_expects_moves(cluster) ? PLAN_MS : CHANGE_MS);
+	return now_of(scheduler) + (expects_partitions(scheduler) ? PLAN_MS : CHANGE_MS);
 }
 
 /* A partition can come to stay without a move, as when a stopped member is removed. So a member looks for
@@ -407,24 +450,13 @@ static void announce_filed(const struct snapshot_scheduler *scheduler)
 	struct cluster *cluster = scheduler->options.cluster;
 	uint32_t count = 0;
 
-	if (scheduler->is_stopped || !cluster_config_of(cluster)->has_bus ||
-	    !cluster_is_in(cluster, CLUSTER_MEMBER))
+	if (scheduler->is_stopped || scheduler_is_of_cache(scheduler) ||
+	    !cluster_config_of(cluster)->has_bus || !cluster_is_in(cluster, CLUSTER_MEMBER))
 		return;
 	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++)
-		count += cluster_is_mine(cluster, p) && is_in_own_file(scheduler, p);
+		count += recovery_is_holder(cluster, cluster_self(cluster), p) &&
+			 is_in_own_file(scheduler, p);
 	recovery_announce_filed(cluster, count);
-}
-
-/* A partition that leaves during a save may be left out of it, or be saved without its next owner
- * hearing of that. So its save is due at once.
- */
-static uint64_t find_next_save(const struct snapshot_scheduler *scheduler)
-{
-	const uint64_t at_ms = RTE_MIN(scheduler->save_at_ms, scheduler->change_at_ms);
-
-	if (scheduler->save || scheduler->is_ordered)
-		return now_of(scheduler);
-	return at_ms == NEVER ? now_of(scheduler) + PLAN_MS : at_ms;
 }
 
 static void follow_changes(struct snapshot_scheduler *scheduler)
@@ -434,18 +466,14 @@ static void follow_changes(struct snapshot_scheduler *scheduler)
 	/* A move counts until the save that it has made due. */
 	bool has_moved =
 		scheduler_look_at_partitions(scheduler) || scheduler->change_at_ms != NEVER;
-	const uint64_t inherited_ms = RTE_MAX(manager_inherited_save_due(scheduler->options.copies),
-					      now_of(scheduler) + CHANGE_MS);
 	uint64_t due_ms = NEVER;
 
 	scheduler_look_at_restarts(scheduler);
 	if (lacks_member || is_misdated(scheduler) || is_awaited(scheduler))
 		due_ms = now_of(scheduler) + CHANGE_MS;
-	else if (has_moved || looks_for_unfiled(scheduler))
+	else if (!scheduler_is_of_cache(scheduler) && (has_moved || looks_for_unfiled(scheduler)))
 		due_ms = find_due_for_moves(scheduler, has_moved);
-	due_ms = RTE_MIN(due_ms, inherited_ms);
 	scheduler->change_at_ms = RTE_MIN(scheduler->change_at_ms, due_ms);
-	manager_set_save_due(scheduler->options.copies, find_next_save(scheduler));
 }
 
 void snapshot_scheduler_tick(struct snapshot_scheduler *scheduler)
@@ -496,7 +524,7 @@ static bool has_only_former_items(const struct snapshot_scheduler *scheduler)
 	return has_former;
 }
 
-/* A node that has handed everything over only adds that to its file, with what it knows of the
+/* A node that has no copy left only adds that to its file, with what it knows of the
  * cluster. Returns false if it has to save.
  */
 static bool close_file(struct snapshot_scheduler *scheduler)
@@ -559,6 +587,18 @@ void snapshot_scheduler_status(const struct snapshot_scheduler *scheduler,
 		status->activity = SNAPSHOT_WAITING;
 }
 
+static void note_loaded_row(struct snapshot_scheduler *scheduler,
+			    const struct snapshot_partition *row)
+{
+	const uint32_t p = row->partition;
+
+	if (snapshot_restore_row(scheduler->options.restore, p))
+		scheduler->ledger.filed[p] = scheduler->ledger.present[p];
+	partition_set_add(&scheduler->scanned, p);
+	scheduler->versions[p] = row->version;
+	recovery_note_save(scheduler->options.cluster, p, row->version);
+}
+
 struct snapshot_scheduler *
 snapshot_scheduler_create(const struct snapshot_scheduler_options *options)
 {
@@ -567,31 +607,40 @@ snapshot_scheduler_create(const struct snapshot_scheduler_options *options)
 	if (!scheduler)
 		return NULL;
 	scheduler->options = *options;
+	if (scheduler_is_of_cache(scheduler))
+		scheduler->options.interval_ms = 0;
 	scheduler->status.path = scheduler->path;
 	scheduler->status.aside = &scheduler->aside;
 	scheduler->watch.presence =
 		options->head.saved_ms != 0 ? SNAPSHOT_IS_INTACT : SNAPSHOT_IS_MISSING;
 	read_names(scheduler);
-	scheduler->status.interval_ms = options->interval_ms;
+	scheduler->status.interval_ms = scheduler->options.interval_ms;
 	scheduler->status.head = options->head;
-	scheduler->status.totals = options->totals;
+	scheduler->status.totals = snapshot_info_total(options->info);
 	scheduler->change_at_ms = NEVER;
 	if (cluster_config_of(options->cluster)->snapshot)
 		scheduler->cluster_filed =
 			cluster_config_of(options->cluster)->snapshot->cluster_id;
 	scheduler->ledger.partition_count = cluster_config_of(options->cluster)->partition_count;
 	scheduler_look_at_partitions(scheduler);
-	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
-		if (snapshot_restore_row(options->restore, p))
-			scheduler->ledger.filed[p] = scheduler->ledger.present[p];
-		scheduler->versions[p] = loaded_version(scheduler, p);
-	}
+	for (uint32_t i = 0; i < options->info->row_count; i++)
+		note_loaded_row(scheduler, &options->info->rows[i]);
 	scheduler->is_marked = snapshot_restore_is_outdated(options->restore);
 	schedule(scheduler);
 	/* After a crash a member finds its cluster by the file, and its items count only in the cluster that the file names. */
 	if (cluster_config_of(options->cluster)->has_bus && options->is_without_cluster)
 		scheduler->save_at_ms = now_of(scheduler);
 	return scheduler;
+}
+
+int snapshot_scheduler_expire_file(struct snapshot_scheduler *scheduler)
+{
+	if (!scheduler_is_of_cache(scheduler) || partition_set_is_empty(&scheduler->scanned))
+		return 0;
+	scheduler->note.count = 0;
+	if (scheduler_note_and_wait(scheduler))
+		return 0;
+	return unlink(scheduler->path) == 0 || errno == ENOENT ? 0 : -errno;
 }
 
 void snapshot_scheduler_destroy(struct snapshot_scheduler *scheduler)

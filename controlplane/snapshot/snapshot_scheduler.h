@@ -13,7 +13,7 @@ struct snapshot_scheduler_options {
 	struct snapshot_file *file;
 	struct snapshot_restore *restore; /* no step was made yet; the scheduler makes them */
 	struct snapshot_head head;        /* of the file that was loaded; all 0 = none */
-	struct snapshot_totals totals;    /* of that file */
+	const struct snapshot_info *info; /* of that file */
 	bool is_without_cluster;          /* there is no file, or it names no cluster */
 	bool is_loaded_in_part;           /* items of the file did not fit */
 	bool is_of_member;                /* see snapshot_found */
@@ -22,7 +22,7 @@ struct snapshot_scheduler_options {
 	struct dataplane *dataplane;
 	const struct world *world;
 	const struct log *log;
-	uint32_t interval_ms; /* from the end of a save to the next; 0 = no schedule */
+	uint32_t interval_ms; /* from the end of a save to the next; 0 = no schedule, as in any cache */
 	struct snapshot_prelude prelude;
 };
 
@@ -49,7 +49,7 @@ struct snapshot_status {
 	const char *failure; /* that error, or what has happened to the file; NULL = all is well */
 };
 
-/* Thread safety: none; the control thread owns it. Only stop and destroy wait for the disk. */
+/* Thread safety: none; the control thread owns it. Only expire_file, stop and destroy wait for the disk. */
 struct snapshot_scheduler;
 
 /* NULL: no memory. */
@@ -57,6 +57,12 @@ struct snapshot_scheduler *
 snapshot_scheduler_create(const struct snapshot_scheduler_options *options);
 /* Accepts NULL. */
 void snapshot_scheduler_destroy(struct snapshot_scheduler *scheduler);
+
+/* Makes sure that no later start uses the items that a cache has loaded, unless a clean stop saves
+ * them again. It marks the file, or else deletes it. The caller does this before the first tick, and
+ * must not serve after an error. Returns 0 or -errno, and does nothing in a store.
+ */
+[[nodiscard]] int snapshot_scheduler_expire_file(struct snapshot_scheduler *scheduler);
 
 /* To be called every SNAPSHOT_SCHEDULER_TICK_MS, or more often. */
 #define SNAPSHOT_SCHEDULER_TICK_MS 20u

@@ -18,6 +18,7 @@ static const uint8_t magic[8] = { 0x89, 'G', 'o', 'd', 'w', 'i', 't', '\n' };
 #define RECORD_HEAD_SIZE 16u
 #define RECORD_HAS_EXPIRY 1u
 #define RECORD_HAS_CLIENT_FLAGS 2u
+#define RECORD_HAS_PARTS_ID 4u
 #define RECORD_IS_HASH 0x8000u /* has no field, so it stands apart from the flags that have one */
 
 static_assert(SNAPSHOT_CONTENTS_SIZE_MAX >= 2 * LARGE_VALUE_SIZE_MAX, "the largest value fits");
@@ -177,6 +178,11 @@ uint8_t *snapshot_record_write(uint8_t *bytes, const struct snapshot_record *rec
 		put_u32(at, record->client_flags);
 		at += 4;
 	}
+	if (record->parts_id) {
+		flags |= RECORD_HAS_PARTS_ID;
+		put_u64(at, record->parts_id);
+		at += 8;
+	}
 	put_u32(bytes, record->value_size);
 	bytes[4] = record->key_size;
 	bytes[5] = (uint8_t)(at - bytes);
@@ -207,6 +213,12 @@ static bool read_fields(const uint8_t *bytes, struct snapshot_record *record)
 		if (end - at < 4)
 			return false;
 		record->client_flags = get_u32(at);
+		at += 4;
+	}
+	if (flags & RECORD_HAS_PARTS_ID) {
+		if (end - at < 8)
+			return false;
+		record->parts_id = get_u64(at);
 	}
 	return true;
 }
@@ -264,6 +276,8 @@ static void write_partition(uint8_t *at, uint32_t size, const struct snapshot_pa
 	put_u64(at + 40, row->items);
 	if (size >= SNAPSHOT_DATED_PARTITION_SIZE)
 		put_u64(at + 48, row->saved_ms);
+	if (size >= SNAPSHOT_LAGGING_PARTITION_SIZE)
+		put_u64(at + 56, row->version_lag);
 }
 
 uint32_t snapshot_partitions_write(uint8_t *contents, uint32_t partition_count,
@@ -272,7 +286,9 @@ uint32_t snapshot_partitions_write(uint8_t *contents, uint32_t partition_count,
 	uint32_t size = SNAPSHOT_PARTITION_SIZE;
 
 	for (uint32_t i = 0; i < count; i++) {
-		if (rows[i].saved_ms != 0)
+		if (rows[i].version_lag != 0)
+			size = SNAPSHOT_LAGGING_PARTITION_SIZE;
+		else if (rows[i].saved_ms != 0 && size < SNAPSHOT_DATED_PARTITION_SIZE)
 			size = SNAPSHOT_DATED_PARTITION_SIZE;
 	}
 	put_u32(contents, partition_count);
@@ -294,6 +310,7 @@ static void read_partition(const uint8_t *at, uint32_t size, struct snapshot_par
 		.flush_at_ms = get_u64(at + 32),
 		.items = get_u64(at + 40),
 		.saved_ms = size >= SNAPSHOT_DATED_PARTITION_SIZE ? get_u64(at + 48) : 0,
+		.version_lag = size >= SNAPSHOT_LAGGING_PARTITION_SIZE ? get_u64(at + 56) : 0,
 	};
 }
 
@@ -314,6 +331,7 @@ bool snapshot_partitions_read(const uint8_t *contents, const struct snapshot_sec
 	for (uint32_t i = 0; i < section->count; i++) {
 		read_partition(contents + 8 + (size_t)i * row_size, row_size, &rows[i]);
 		if (rows[i].partition >= *partition_count || rows[i].epoch > rows[i].epoch_last ||
+		    rows[i].version_lag > rows[i].version ||
 		    (i > 0 && rows[i].partition <= rows[i - 1].partition))
 			return false;
 	}

@@ -116,12 +116,16 @@ bool snapshot_section_is_whole(const uint8_t head[SNAPSHOT_SECTION_HEAD_SIZE],
 /* ---- records of items ---- */
 
 /* Bytes before the key. */
-#define SNAPSHOT_RECORD_HEAD_MAX 28u
+#define SNAPSHOT_RECORD_HEAD_MAX 36u
 
-/* An item; key and value are borrowed. The value is whole, however large: how storage cuts it is no part of the format. */
+/* An item; key and value are borrowed. The value is whole, however large. */
 struct snapshot_record {
 	uint64_t version;
 	uint64_t expires_at_ms; /* unix milliseconds; 0 = never */
+	/* A large value had this id in memory (large_value.h). With it, a load can make the same parts
+	 * that the other copies have, so a catch-up need not send them. 0 stands for 'version'.
+	 */
+	uint64_t parts_id;
 	uint32_t client_flags;
 	uint32_t value_size; /* bytes */
 	const uint8_t *key;
@@ -134,7 +138,7 @@ struct snapshot_record {
 static inline size_t snapshot_record_size(const struct snapshot_record *record)
 {
 	return 16u + (record->expires_at_ms ? 8u : 0u) + (record->client_flags ? 4u : 0u) +
-	       record->key_size + (size_t)record->value_size;
+	       (record->parts_id ? 8u : 0u) + record->key_size + (size_t)record->value_size;
 }
 
 /* Writes all of it but the value, and returns where that belongs. */
@@ -153,7 +157,7 @@ void snapshot_records_shift(uint8_t *contents, size_t size, int64_t shift_ms);
 
 struct snapshot_partition {
 	uint32_t partition;
-	/* The node has owned the partition from one epoch to the other without a break, so that nobody else has newer data of them. */
+	/* The node has held the partition from one epoch to the other without a break, as its owner or as a replica. */
 	uint32_t epoch;
 	uint32_t
 		epoch_last; /* 0 = a previously owned partition: it has left the node since it was saved */
@@ -163,18 +167,30 @@ struct snapshot_partition {
 	uint64_t flush_at_ms;   /* when all that are there then will be; 0 = never */
 	uint64_t items;         /* records in the file */
 	uint64_t saved_ms; /* unix time of items that were copied from an earlier file; else 0 */
+	/* The partition's version rose by so much during its scan, which may have missed those writes. */
+	uint64_t version_lag;
 };
+
+/* Returns the version up to which the row has every write. */
+static inline uint64_t snapshot_partition_whole_version(const struct snapshot_partition *row)
+{
+	return row->version - row->version_lag;
+}
 
 /* Orders the rows that different files have of one partition: the row with the higher rank has the newer items.
  *
- * The rank is the row's version, but at least the first version of its epoch. So a new owner's file ranks above the former owner's even if nothing
+ * The rank is the version up to which the row has every write, because an owner and its replicas
+ * may save at the same time, and the scan that ends last can have missed more.
+ *
+ * The rank is at least the first version of the row's epoch. So a new owner's file ranks above the former owner's even if nothing
  * was written in between. The sequence of a rank is 0 only if the partition was never written.
  */
 static inline uint64_t snapshot_partition_rank(const struct snapshot_partition *row)
 {
 	uint64_t first = version_make(row->epoch, row->version != 0);
+	uint64_t whole = snapshot_partition_whole_version(row);
 
-	return row->version > first ? row->version : first;
+	return whole > first ? whole : first;
 }
 
 /* Whether the row was copied from an earlier file although the partition had taken no write. Such a
@@ -194,10 +210,11 @@ struct snapshot_totals {
 struct snapshot_totals snapshot_partitions_total(const struct snapshot_partition *rows,
 						 uint32_t count);
 
-/* Bytes of a row without 'saved_ms', and with it. */
+/* Bytes of a row without 'saved_ms', with it, and with 'version_lag' too. */
 #define SNAPSHOT_PARTITION_SIZE 48u
 #define SNAPSHOT_DATED_PARTITION_SIZE 56u
-#define SNAPSHOT_PARTITIONS_SIZE_MAX (8u + PARTITION_COUNT_MAX * SNAPSHOT_DATED_PARTITION_SIZE)
+#define SNAPSHOT_LAGGING_PARTITION_SIZE 64u
+#define SNAPSHOT_PARTITIONS_SIZE_MAX (8u + PARTITION_COUNT_MAX * SNAPSHOT_LAGGING_PARTITION_SIZE)
 
 /* Writes contents for 'count' rows, of a node or cluster with 'partition_count' partitions; returns
  * their size. A previously owned partition is written with its first epoch as its last one, so a
@@ -211,7 +228,7 @@ bool snapshot_partitions_read(const uint8_t *contents, const struct snapshot_sec
 
 /* ---- changes ---- */
 
-/* The node owns the partition at 'epoch_last', too, still without a break; 0: the partition has left, and others may have newer items. */
+/* The node holds the partition at 'epoch_last', too, still without a break; 0: the partition has left, and others may have newer items. */
 struct snapshot_change {
 	uint32_t partition;
 	uint32_t epoch_last;

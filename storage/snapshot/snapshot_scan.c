@@ -17,7 +17,10 @@
 void snapshot_scan_open(struct snapshot_scan *scan, const struct shard *shard,
 			const struct partition *partition, struct reader *reader)
 {
-	*scan = (struct snapshot_scan){ .shard = shard, .partition = partition, .reader = reader };
+	*scan = (struct snapshot_scan){ .shard = shard,
+					.partition = partition,
+					.reader = reader,
+					.begun_version = partition_version(partition) };
 	partition_scan_open(partition, &scan->slots);
 }
 
@@ -168,8 +171,12 @@ static int64_t write_present(const struct snapshot_scan *scan, const struct snap
 	if (!item || !is_wanted(item, scan->partition, now_ms))
 		return 0;
 	record = record_of(item);
-	if (is_large(item))
-		record.value_size = large_manifest_of(item).size;
+	if (is_large(item)) {
+		const struct large_manifest manifest = large_manifest_of(item);
+
+		record.value_size = manifest.size;
+		record.parts_id = manifest.id != item->version ? manifest.id : 0;
+	}
 	size = snapshot_record_size(&record);
 	if (!snapshot_buffer_hold(buffer, offset + size + 8))
 		return -ENOMEM;

@@ -32,6 +32,8 @@ struct snapshot_scan {
 	const struct partition *partition;
 	struct reader *reader;
 	struct partition_scan slots;
+	/* The partition had this version when the scan began. */
+	uint64_t begun_version;
 	uint64_t items;  /* records so far */
 	uint64_t missed; /* large values that lack a part, so that no client can read them either */
 	uint32_t large_count;

@@ -6,6 +6,7 @@
 
 #include "controlplane/snapshot/kept_format.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/unit/unit_kept_file.h"
 
 #define FILE_ID 77u
 
@@ -26,7 +27,8 @@ static size_t write_file(struct fuzz_reader *reader, uint64_t id, uint32_t kind)
 	};
 	if (size > 0)
 		memcpy(written.contents, contents, size);
-	FUZZ_CHECK(file && fputs(KEPT_MAGIC, file) != EOF && kept_section_write(file, &written));
+	FUZZ_CHECK(file && fputs(KEPT_MAGIC, file) != EOF &&
+		   unit_write_kept_section(file, &written));
 	size = (size_t)ftello(file);
 	fclose(file);
 	return size;

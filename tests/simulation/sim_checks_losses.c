@@ -158,12 +158,10 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 	sim_tell(sim, "node %u takes partition %u %s", index, partition,
 		 is_from_file ? "from its file" : "empty");
 	sim->result->counts.restored += is_from_file;
-	if (is_from_file && sim->options.is_cache) {
-		/* The loss came before the file, although it is noted again when the node serves. */
-		if (sim->is_given_up[partition])
-			sim_history_forget(&sim->history, partition);
-		sim_history_restore(&sim->history, partition);
-	}
+	if (is_from_file && sim->options.is_cache && version < fate->version)
+		sim_history_violate(&sim->history, 20,
+				    "a cache takes partition %u from a file that lacks writes",
+				    partition);
 	if (version < fate->version && !fate->is_orphan && !sim->is_given_up[partition])
 		sim_history_violate(&sim->history, 14,
 				    "node %u takes partition %u with version %" PRIx64
@@ -174,8 +172,8 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 				  version);
 	else
 		version = find_unwritten_rank(sim, index, partition);
-	/* A cache that takes over for another node begins empty, because any file may have values that were overwritten. */
-	if (is_from_file || !sim->options.is_cache || !sim->is_given_up[partition])
+	/* A cache begins empty instead, because any other file may have values that were overwritten. */
+	if (!sim->options.is_cache)
 		check_newest_file(sim, index, partition, version);
 }
 
@@ -315,7 +313,7 @@ void sim_check_last_save(struct sim *sim, uint32_t index)
 	const struct sim_disk *disk = sim->servers[index].disk;
 
 	sim_note_saved(sim, index);
-	for (uint32_t p = 0; p < sim->partition_count; p++) {
+	for (uint32_t p = 0; p < sim->partition_count && !sim->options.is_cache; p++) {
 		if (present_version(sim_disk_read_row(disk, p)) < sim->history.fates[p].version &&
 		    has_last_copy(sim, index, p))
 			sim_history_violate(&sim->history, 16,
@@ -338,7 +336,7 @@ void sim_check_served(struct sim *sim, uint32_t index, uint32_t partition, uint3
 	see_report(sim, server);
 	server->served[partition] = epoch;
 	fate->server = server->node->id;
-	if (server->disk)
+	if (server->disk && !sim->options.is_cache)
 		sim_check_saved(sim, index, partition, epoch);
 	version = version_at(server->node, partition);
 	sim->is_loss_accepted[partition] |= sim->options.is_cache;

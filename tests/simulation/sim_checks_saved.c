@@ -75,8 +75,6 @@ static void read_file(const struct sim *sim, struct sim_disk *disk)
 
 	if (!sim_disk_open(disk, &reader, &info))
 		return;
-	for (uint32_t i = 0; i < info.row_count; i++)
-		disk->had_row[info.rows[i].partition] = true;
 	while (snapshot_reader_next(&reader, &section, &buffer) == SNAPSHOT_GOOD) {
 		for (const struct snapshot_partition *row = info.rows;
 		     row < info.rows + info.row_count; row++) {
@@ -207,23 +205,6 @@ static void check_key(struct sim *sim, uint32_t index, uint32_t number)
 	}
 }
 
-/* A cache that has lost all copies of a partition does not wait for the files of other members. Its own file may leave the
- * partition out because another member's file has it.
- */
-static void forget_files_of_orphan(struct sim *sim, uint32_t index, uint32_t partition)
-{
-	const bool is_in_own_file =
-		sim_disk_read_row(sim->servers[index].disk, partition).epoch != 0;
-	bool is_left_to_other = false;
-
-	for (uint32_t i = 0; !is_in_own_file && i < sim->node_count; i++)
-		is_left_to_other |= sim_disk_read_row(sim->servers[i].disk, partition).epoch != 0;
-	for (uint32_t i = 0; i < sim->node_count; i++) {
-		if (i != index || is_left_to_other)
-			forget_items(sim, i, partition);
-	}
-}
-
 static void note_successor(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch)
 {
 	sim->servers[index].disk->successor_epoch[partition] = 0;
@@ -244,8 +225,6 @@ static void note_successor(struct sim *sim, uint32_t index, uint32_t partition, 
 void sim_check_saved(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch)
 {
 	note_successor(sim, index, partition, epoch);
-	if (sim->options.is_cache && sim->history.fates[partition].is_orphan)
-		forget_files_of_orphan(sim, index, partition);
 	for (uint32_t key = 0; key < sim->history.key_count; key++) {
 		if (sim->history.keys[key].partition == partition)
 			check_key(sim, index, key);
@@ -257,19 +236,17 @@ void sim_check_saved(struct sim *sim, uint32_t index, uint32_t partition, uint32
 
 /* ---- invariant 31 ---- */
 
-/* Returns a partition that was saved and is in no living member's file, or else the partition count. */
-static uint32_t find_unfiled(const struct sim *sim)
+/* Returns a partition that its owner or a replica lacks in its file, or else the partition count. */
+static uint32_t find_unfiled(const struct sim *sim, uint32_t *index)
 {
-	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		bool was_saved = false, is_filed = false;
+	for (*index = 0; *index < sim->node_count; ++*index) {
+		const struct server *server = &sim->servers[*index];
 
-		for (const struct server *server = sim->servers;
-		     server < sim->servers + sim->node_count && !is_filed; server++) {
-			was_saved |= server->disk->had_row[p];
-			is_filed = server->node && sim_disk_read_row(server->disk, p).epoch != 0;
+		for (uint32_t p = 0; server->node && p < sim->partition_count; p++) {
+			if ((sim_node_serves(server->node, p) || sim_is_backup(server->node, p)) &&
+			    sim_disk_read_row(server->disk, p).epoch == 0)
+				return p;
 		}
-		if (was_saved && !is_filed)
-			return p;
 	}
 	return sim->partition_count;
 }
@@ -291,18 +268,23 @@ static bool is_save_awaited(const struct sim *sim)
 
 static bool is_all_filed(struct sim *sim)
 {
-	return !is_save_awaited(sim) && find_unfiled(sim) == sim->partition_count;
+	uint32_t index;
+
+	return !is_save_awaited(sim) && find_unfiled(sim, &index) == sim->partition_count;
 }
 
 void sim_check_filed(struct sim *sim)
 {
-	if (!sim->servers[0].disk || is_all_filed(sim) ||
+	uint32_t index, partition;
+
+	if (!sim->servers[0].disk || sim->options.is_cache || is_all_filed(sim) ||
 	    sim_run_for(sim, FILING_US_MAX, is_all_filed))
 		return;
-	if (find_unfiled(sim) < sim->partition_count)
+	partition = find_unfiled(sim, &index);
+	if (partition < sim->partition_count)
 		sim_history_violate(&sim->history, 31,
-				    "partition %u was saved, but is in no living member's file",
-				    find_unfiled(sim));
+				    "node %u holds partition %u, but its file does not have it", index,
+				    partition);
 	else
 		sim_history_violate(&sim->history, 31, "the check waits for a save for ever");
 }

@@ -40,7 +40,9 @@ struct sim_disk {
 	/* This is FILE.kept, or NULL. */
 	char *kept_bytes;
 	size_t kept_size;
-	/* A start may find that file cut or damaged, and may leave it for a later start. */
+	/* Each stop writes that file; a script sets this. */
+	bool writes_kept;
+	/* Some stops write it. A start may find it cut or damaged, and may leave it for a later start. */
 	bool spoils_kept;
 	enum cluster_save next_save; /* of the votes; a script sets it */
 	bool is_hanging;             /* no save of the votes ends; a script sets it */
@@ -59,8 +61,7 @@ struct sim_disk {
 	/* Another node began this epoch after this one had served, with these versions of the keys. It is 0 while this one is the latest. */
 	uint32_t successor_epoch[SIM_PARTITION_MAX];
 	uint64_t successor_versions[SIM_KEY_MAX];
-	bool had_row[SIM_PARTITION_MAX]; /* a file on this disk has had the partition */
-	uint32_t removed;                /* nodes (bits) that this one sees as removed */
+	uint32_t removed; /* nodes (bits) that this one sees as removed */
 };
 
 struct sim_disk *sim_disk_create(uint64_t seed, uint32_t interval_ms, uint32_t ticks_max);

@@ -115,7 +115,7 @@ void sim_history_end_write(struct sim_history *history, uint32_t number, uint32_
 	key->writes[write].ended_ms =
 		now_ms(history) + (outcome == SIM_UNKNOWN ? SIM_SETTLE_MS : 0);
 	key->writes[write].is_unsure = outcome == SIM_UNKNOWN;
-	if (outcome == SIM_DONE && key->writes[write].begun_ms > key->restored_ms)
+	if (outcome == SIM_DONE)
 		key->newest = write;
 	outcome = outcome_now(key, outcome);
 	switch (outcome) {
@@ -300,7 +300,7 @@ static void read_register(struct sim_history *history, struct sim_key *key,
 	else if (key->writes[write].is_void)
 		sim_history_violate(history, 2, "%s: write %u is read, which was refused",
 				    key->name, write);
-	else if (history->is_cache && write < read->newest && read->begun_ms > key->restored_ms)
+	else if (history->is_cache && write < read->newest)
 		sim_history_violate(history, 20, "%s: a cache returns write %u after write %u",
 				    key->name, write, read->newest);
 	else if (write < read->floor)
@@ -524,18 +524,5 @@ void sim_history_forget(struct sim_history *history, uint32_t partition)
 	for (uint32_t i = 0; i < history->key_count; i++) {
 		if (history->keys[i].partition == partition)
 			forget(&history->keys[i]);
-	}
-}
-
-void sim_history_restore(struct sim_history *history, uint32_t partition)
-{
-	lose_flushes(history, partition);
-	for (uint32_t i = 0; i < history->key_count; i++) {
-		struct sim_key *key = &history->keys[i];
-
-		if (key->partition != partition)
-			continue;
-		key->newest = 0;
-		key->restored_ms = now_ms(history);
 	}
 }

@@ -68,9 +68,8 @@ struct sim_key {
 	uint32_t forgotten; /* how often what it held died with its only owner, or newer writes of it did */
 	bool is_under_way;  /* a write */
 	uint32_t newest_done;  /* write or count that was acknowledged last */
-	/* What a cache must not go behind (invariant 20). Only a restored snapshot lowers it. */
+	/* What a cache must not go behind (invariant 20). */
 	uint32_t newest;      /* the newest write that was acknowledged or read */
-	uint64_t restored_ms; /* when it was last lowered */
 	uint32_t begun_in;  /* 'forgotten' when the write under way began */
 	/* registers */
 	uint32_t floor; /* the newest write known to be done; 0 = before the first */
@@ -184,7 +183,5 @@ void sim_history_see_version(struct sim_history *history, uint32_t key, uint64_t
 
 /* The partition's only owner died: what it held is gone, or an older state comes back. */
 void sim_history_forget(struct sim_history *history, uint32_t partition);
-/* The partition is taken from a snapshot, so even a cache may have older values again. */
-void sim_history_restore(struct sim_history *history, uint32_t partition);
 
 #endif

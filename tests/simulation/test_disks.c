@@ -239,7 +239,13 @@ static void move_during_a_save(void *context, struct sim *sim)
 
 	(void)context;
 	prepare(sim);
+	set_idle(sim, true);
+	sim_run_for(sim, SECOND_US / 5, NULL);
+	/* The owner saves last, so that it takes the partitions from its own file. */
+	snapshot_scheduler_order(owner->node->snapshots->scheduler);
+	sim_run_for(sim, SECOND_US / 4, NULL);
 	crash_all(sim);
+	set_idle(sim, false);
 	start_all(sim);
 	for (uint32_t i = 0; i < 200000 && !is_taking(sim); i++)
 		sim_run_for(sim, 50, NULL);
@@ -277,7 +283,11 @@ static void stop_during_a_restore(void *context, struct sim *sim)
 	sim_crash_node(sim, 1);
 	sim_restart_node(sim, 1);
 	backup = sim->servers[1].node;
+	/* One step after the join gives the saved replicas to the replica manager. */
 	backup->snapshots->tick_us = UINT64_MAX;
+	for (uint32_t i = 0; i < 200000 && !gossip_is_joined(backup->gossip); i++)
+		sim_run_for(sim, 20, NULL);
+	snapshot_restore_step(backup->snapshots->restore, true);
 	sim_run_for(sim, 5 * SECOND_US, NULL);
 	CU_ASSERT(sim_is_backup(backup, 1));
 	CU_ASSERT_FALSE(snapshot_restore_is_done(backup->snapshots->restore));

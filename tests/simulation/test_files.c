@@ -123,10 +123,8 @@ SCENE(an_owner_that_first_starts_without_its_disk_keeps_its_saved_items, WITH_DI
 	CU_ASSERT(version != 0 && served_version(sim) == version);
 }
 
-/* Partition 0 goes to node 1 and back, and only node 1 saves it meanwhile. Invariant 21 promises a cache nothing here, so only invariant 15
- * judges which file is taken.
- */
-SCENE(a_cache_restores_the_newest_file, WITH_DISKS, .node_count = 3, .copies = 2, .is_cache = true)
+/* Partition 0 goes to node 1 and back, and only node 1 saves it meanwhile. */
+SCENE(a_store_restores_the_newest_file, WITH_DISKS, .node_count = 3, .copies = 2)
 {
 	prepare(sim);
 	for (uint32_t i = 0; i < 2; i++) {
@@ -224,7 +222,7 @@ int main(void)
 		UNIT_TEST(a_node_saves_while_partitions_keep_arriving),
 		UNIT_TEST(a_crash_right_after_a_save_reports_the_writes_behind_its_scan),
 		UNIT_TEST(an_owner_that_first_starts_without_its_disk_keeps_its_saved_items),
-		UNIT_TEST(a_cache_restores_the_newest_file),
+		UNIT_TEST(a_store_restores_the_newest_file),
 		UNIT_TEST(a_crash_without_a_loss_sets_no_file_aside),
 		UNIT_TEST(a_file_is_set_aside_after_a_claim_of_the_only_copy),
 		UNIT_TEST(a_file_is_set_aside_after_a_claim_with_replicas),

@@ -829,12 +829,10 @@ SCENE(an_old_copy_behind_a_broken_link_is_awaited, .copies = 2, .layout = &pair)
 	CU_ASSERT_PTR_NOT_NULL(recovery_find_awaited_offer(cluster_at(sim, alone), 0));
 }
 
-/* FILE.kept is never synced, and is lost here. So the copy has to be in the snapshot. */
 SCENE(a_stop_saves_the_last_old_copy, .copies = 2, .layout = &pair, .faults = SIM_FAULT_SNAPSHOT)
 {
 	const uint32_t alone = break_link(sim);
 	const uint64_t instance = sim->servers[1 - alone].instance;
-	struct sim_disk *disk = sim->servers[1 - alone].disk;
 
 	sim_crash_node(sim, alone);
 	sim_wipe(sim, alone);
@@ -843,8 +841,6 @@ SCENE(a_stop_saves_the_last_old_copy, .copies = 2, .layout = &pair, .faults = SI
 	for (uint32_t i = 0; i < 300 && sim->servers[1 - alone].node; i++)
 		sim_run_for(sim, 100 * MS, NULL);
 	CU_ASSERT_PTR_NULL(sim->servers[1 - alone].node);
-	free(disk->kept_bytes);
-	disk->kept_bytes = NULL;
 	sim_run_for(sim, 30 * SECOND_US, NULL);
 	CU_ASSERT_NOT_EQUAL(sim->servers[1 - alone].instance, instance);
 }

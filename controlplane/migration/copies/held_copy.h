@@ -57,7 +57,6 @@ struct held_copy {
 
 	/* A backup has these. */
 	uint64_t expecting_ms; /* since then a change of the owner is due; 0 = none is */
-	uint64_t save_due_ms;  /* The owner would save the partition then; 0 = it has not said. */
 
 	struct copy_note offer; /* an INVITE or RESUME that waits for its turn; kind 0 = none */
 	struct manager_peer offerer;

@@ -335,7 +335,7 @@ static void doubt_all(struct replica_manager *manager)
 		partition_set_add(&manager->agenda.due, p);
 		replica->may_be_stale = is_held || !replica_is(replica, MANAGER_IDLE);
 		if (is_held)
-			recovery_drop_maybe_stale(cluster, p);
+			recovery_hold(cluster, p, false);
 		if (is_held && replica_is(replica, MANAGER_IDLE))
 			backup_drop(manager, replica);
 	}
@@ -619,17 +619,6 @@ bool manager_keep_copy(struct replica_manager *manager, uint32_t partition)
 	return true;
 }
 
-void manager_set_save_due(struct replica_manager *manager, uint64_t at_ms)
-{
-	manager->save_due_ms = at_ms;
-	manager->inherited_save_due_ms = UINT64_MAX;
-}
-
-uint64_t manager_inherited_save_due(const struct replica_manager *manager)
-{
-	return manager->inherited_save_due_ms;
-}
-
 /* ---- life ---- */
 
 static bool is_being_replaced(const void *manager, uint32_t partition)
@@ -644,7 +633,6 @@ struct replica_manager *manager_create(const struct manager_options *options)
 	if (!manager)
 		return NULL;
 	manager->options = *options;
-	manager->inherited_save_due_ms = UINT64_MAX;
 	manager->shortest = failover_times(FAILOVER_MS_MAX);
 	manager->gossip = cluster_gossip(options->cluster);
 	manager->members = gossip_membership(manager->gossip);

@@ -123,13 +123,6 @@ void manager_hurry(struct replica_manager *manager);
 /* Whether requests wait for a hand-over that this node takes part in, and that is not stalled. */
 bool manager_is_handing_over(const struct replica_manager *manager);
 
-/* A partition that is handed to a backup takes along the time when its former owner would have
- * saved it. The first function tells when this node saves next. The second returns the earliest
- * time that has arrived since then, or UINT64_MAX.
- */
-void manager_set_save_due(struct replica_manager *manager, uint64_t at_ms);
-uint64_t manager_inherited_save_due(const struct replica_manager *manager);
-
 /* See migrator_keep_copy(). */
 bool manager_keep_copy(struct replica_manager *manager, uint32_t partition);
 
@@ -141,8 +134,9 @@ struct manager_view {
 	bool may_be_stale;    /* a cache is about to delete the items, which may be outdated */
 	/* The partition's items are only a part of a copy: see spare_copy.h. */
 	bool is_being_replaced;
-	bool has_save_due; /* It comes or came here with the time of its next save. */
-	bool may_be_last;  /* it has all items of a partition that is between two owners */
+	/* The copy has ended, but still has all its items: see spare_copy.h. */
+	bool is_old_copy;
+	bool may_be_last; /* it has all items of a partition that is between two owners */
 };
 
 struct manager_view manager_view(const struct replica_manager *manager, uint32_t partition);

@@ -34,7 +34,6 @@ void backup_drop(struct replica_manager *manager, struct replica *replica)
 			    replica->held.number);
 	full_sync_end(manager->options.syncs, replica->partition);
 	replica->entry = (struct partition_entry){ 0 };
-	replica->held.save_due_ms = 0;
 	if (replica->spare.kind != SPARE_SHELVED)
 		replica->spare.kind = SPARE_NONE;
 	manager_move(manager, replica, MANAGER_DROPPING);
@@ -64,6 +63,9 @@ static void turn_to_offer(const struct replica_manager *manager, struct replica 
 	held->tell_at_ms = manager->now_ms + HOLDING_MS;
 	held->is_verified = is_resumed;
 	held->has_peer_served = !is_resumed;
+	if (!is_resumed)
+		recovery_hear_of_save(manager->options.cluster, replica->partition,
+				      offer.saved_version);
 }
 
 static void follow(struct replica_manager *manager, struct replica *replica,

@@ -303,9 +303,6 @@ static void serve(struct replica_manager *manager, struct replica *replica)
 	manager_move(manager, replica, MANAGER_OWNING);
 	recovery_hold(manager->options.cluster, replica->partition, true);
 	membership_name(manager->members, was->peer.instance.id, name);
-	if (was->save_due_ms != 0)
-		manager->inherited_save_due_ms =
-			RTE_MIN(manager->inherited_save_due_ms, was->save_due_ms);
 	if (is_failover(was)) {
 		manager->counters.failovers++;
 		failover_log_note(&manager->failovers, name, manager->now_ms);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* One copy at its owner: invited, synced, checked, needed, and ended. */
 #include "controlplane/migration/copies/manager_state.h"
+#include "controlplane/recovery/contract.h"
 
 #include <assert.h>
 
@@ -75,6 +76,8 @@ static void invite(struct replica_manager *manager, struct replica *replica, str
 			     .version = stats.version_last,
 			     .items = stats.items + stats.parts,
 			     .bytes = stats.item_bytes,
+			     .saved_version = recovery_newest_save(manager->options.cluster,
+								   replica->partition),
 		     });
 }
 

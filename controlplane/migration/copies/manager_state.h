@@ -175,9 +175,6 @@ struct replica_manager {
 	uint32_t scanning_count; /* those among them whose scan has not ended */
 	uint32_t role_count;     /* partitions that are not MANAGER_IDLE */
 	uint64_t deposals;
-	/* See manager_set_save_due(). */
-	uint64_t save_due_ms;
-	uint64_t inherited_save_due_ms;
 	uint64_t repair_at_ms; /* No missing copy is begun before. */
 	struct refill refill;
 	struct spare_room spare;

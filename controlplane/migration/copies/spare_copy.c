@@ -66,6 +66,14 @@ static bool needs_last_resort(const struct replica_manager *manager, const struc
 	       lacks_successor(manager, replica->partition);
 }
 
+/* A stopping node saves its copies, so they stay whole even when other members have replaced them. */
+static bool awaits_last_save(const struct replica_manager *manager, const struct replica *replica)
+{
+	return node_is_stopping(gossip_self(manager->gossip)) && manager->backups_wanted > 0 &&
+	       cluster_config_of(manager->options.cluster)->has_snapshots &&
+	       recovery_stage(manager->options.cluster, replica->partition) == RECOVERY_IDLE;
+}
+
 /* Whether a move, a repair, the plan or its home is about to bring the partition here. */
 static bool is_expected(const struct replica_manager *manager, const struct replica *replica)
 {
@@ -137,7 +145,8 @@ void spare_retire(struct replica_manager *manager, struct replica *replica)
 		replica->spare.failures++;
 	else
 		replica->spare = (struct spare_copy){ 0 };
-	if (is_whole && needs_last_resort(manager, replica)) {
+	if (is_whole &&
+	    (needs_last_resort(manager, replica) || awaits_last_save(manager, replica))) {
 		keep_items(replica, SPARE_OLD);
 		manager->old_copies_ms = manager->now_ms;
 	} else if (is_worth_keeping(manager, replica)) {
@@ -320,6 +329,13 @@ static void claim_with_old_copy(struct replica_manager *manager, struct replica 
 	ownership_take(manager, replica, entry);
 }
 
+static bool is_old_copy_needed(const struct replica_manager *manager, const struct replica *replica)
+{
+	return awaits_last_save(manager, replica) ||
+	       (!cluster_is_cache(manager->options.cluster) &&
+		lacks_successor(manager, replica->partition));
+}
+
 static void step_old(struct replica_manager *manager, struct replica *replica)
 {
 	const enum recovery_old_copy fate =
@@ -327,8 +343,7 @@ static void step_old(struct replica_manager *manager, struct replica *replica)
 
 	if (fate == RECOVERY_OLD_COPY_IS_LAST)
 		claim_with_old_copy(manager, replica);
-	else if (fate == RECOVERY_OLD_COPY_IS_IN_THE_WAY ||
-		 !lacks_successor(manager, replica->partition))
+	else if (fate == RECOVERY_OLD_COPY_IS_IN_THE_WAY || !is_old_copy_needed(manager, replica))
 		spare_retire(manager, replica);
 }
 
@@ -371,7 +386,7 @@ void spare_offer(const struct replica_manager *manager, const struct replica *re
 	/* The offer stands during a drop, so that no recovery uses the partition meanwhile. */
 	if (replica_is(replica, MANAGER_DROPPING))
 		return;
-	if (replica->spare.kind == SPARE_OLD ||
+	if ((replica->spare.kind == SPARE_OLD && !cluster_is_cache(cluster)) ||
 	    (was_in_step(replica) && cluster_own_entry(cluster, replica->partition)->epoch == 0 &&
 	     needs_last_resort(manager, replica)))
 		version = read_version(manager, replica);

@@ -5,7 +5,9 @@
  * example, the link between a and b breaks, and a goes on alone. If a then dies, b still has every
  * write up to the cut. b offers that copy as it offers its snapshot (offers.h), and takes the
  * partition with it if no member has anything newer. The loss of later writes is reported. A cache
- * has no old copies, because it must not bring old values back.
+ * offers no old copy, because it must not bring old values back.
+ *
+ * A node that stops keeps every whole copy as an old one, so that its last snapshot has them all.
  *
  * A kept copy is only a hint, with which the next copy is sent less (sync/catch_up.h). Any of its
  * items may be missing, so it is never served, named, offered or saved in a snapshot.

@@ -54,11 +54,9 @@ static bool is_swapped_to(const struct replica_manager *manager, const struct re
 
 /* ---- the owner ---- */
 
-/* BID also tells when this node would save the partition next, and which save is its newest. */
 static void offer_swap(struct replica_manager *manager, struct replica *replica,
 		       struct sent_copy *target)
 {
-	const uint64_t save_ms = RTE_MIN(manager->save_due_ms, manager->inherited_save_due_ms);
 	const struct cluster *cluster = manager->options.cluster;
 	struct hand_over_swap *swap = &replica->move->swap;
 
@@ -82,10 +80,7 @@ static void offer_swap(struct replica_manager *manager, struct replica *replica,
 					  .partition = replica->partition,
 					  .copy = target->number,
 					  .epoch = replica->entry.epoch,
-					  .change = replica->entry.change,
-					  .version = recovery_newest_save(manager->options.cluster,
-									  replica->partition),
-					  .items = save_ms - RTE_MIN(save_ms, manager->now_ms) });
+					  .change = replica->entry.change });
 }
 
 /* Returns the backup that the table has made the owner in this owner's place, or NULL. This reads
@@ -270,8 +265,8 @@ static void propose_swap(struct replica_manager *manager, struct replica *replic
 }
 
 /* A former owner repeats HOLDING until its successor serves, so RELEASE and READY may be lost. */
-static bool hear_owner(struct replica_manager *manager, struct replica *replica, uint64_t from,
-		       const struct copy_note *note)
+static bool hear_owner(struct replica_manager *manager __rte_unused, struct replica *replica,
+		       uint64_t from, const struct copy_note *note)
 {
 	struct held_copy *held = &replica->held;
 
@@ -283,8 +278,6 @@ static bool hear_owner(struct replica_manager *manager, struct replica *replica,
 		held->first = (struct partition_entry){ .epoch = note->epoch };
 	if (note->kind == COPY_NOTE_BID && note->copy == held->number) {
 		move_target_note_offer(replica, note);
-		held->save_due_ms = manager->now_ms + RTE_MIN(note->items, (uint64_t)UINT32_MAX);
-		recovery_hear_of_save(manager->options.cluster, replica->partition, note->version);
 		return true;
 	}
 	if ((note->kind != COPY_NOTE_READY && note->kind != COPY_NOTE_HOLDING) ||

@@ -29,8 +29,8 @@ static uint64_t hash_content(const struct item *item)
 			      version_digest(item->version + version_digest(shape)));
 }
 
-/* A version does not identify every item. A snapshot cuts a large value anew under its old version,
- * gives that to all its parts, and drops extended metadata.
+/* A version does not identify every item. A snapshot drops extended metadata, and may give the
+ * parts of a large value other keys and versions.
  */
 static uint64_t fingerprint_of(const struct item *item)
 {

@@ -195,11 +195,6 @@ bool cluster_may_all_be_stale(const struct cluster *cluster __rte_unused)
 	return false;
 }
 
-void recovery_drop_maybe_stale(struct cluster *cluster, uint32_t partition)
-{
-	recovery_hold(cluster, partition, false);
-}
-
 void cluster_note_stale_dropped(struct cluster *cluster __rte_unused)
 {
 }
@@ -341,7 +336,7 @@ uint64_t recovery_newest_save(const struct cluster *cluster __rte_unused,
 }
 
 void recovery_hear_of_save(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
-			   uint64_t rank __rte_unused)
+			   uint64_t version __rte_unused)
 {
 }
 
