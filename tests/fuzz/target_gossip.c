@@ -38,7 +38,7 @@ static void check_note(const struct copy_note *a, const struct copy_note *b)
 	FUZZ_CHECK(a->epoch == b->epoch && a->change == b->change && a->reason == b->reason);
 	FUZZ_CHECK(a->version == b->version && a->items == b->items && a->bytes == b->bytes);
 	FUZZ_CHECK(a->kind_of_copy == b->kind_of_copy && a->obstacle == b->obstacle);
-	FUZZ_CHECK(a->digest == b->digest);
+	FUZZ_CHECK(a->digest == b->digest && a->saved_version == b->saved_version);
 }
 
 static void check_same_packet(const struct gossip_packet *a, const struct gossip_packet *b)

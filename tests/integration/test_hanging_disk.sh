@@ -27,10 +27,12 @@ expect_all_answered() {
 	fi
 }
 
-# The first save after a restart removes FILE.kept, and each SIGHUP reads four files.
+# The first save after a start removes FILE.kept, and each SIGHUP reads four files.
 test_the_control_thread_waits_for_no_disk() {
 	form --set cluster.away_ms=300000
+	ctl a snapshot save >"$WORK/output" 2>&1
 	node_stop c
+	printf gdwtkept >"$WORK/c/snapshot.kept"
 	start_c
 	[ -e "$WORK/c/snapshot.kept" ] || fail "c has no file of kept copies"
 	LOAD_RATE=500 checked_load_start 100

@@ -6,6 +6,8 @@
 # Each figure is printed with its limit. The limits for bytes are those of two million items, scaled to the number at hand.
 # shellcheck source=tests/integration/traffic_lib.sh
 . "$(dirname "$0")/traffic_lib.sh"
+# shellcheck source=tests/integration/release_lib.sh
+. "$(dirname "$0")/release_lib.sh"
 
 ITEMS=${RETURN_ITEMS:-200000}
 READY_S_MAX=300
@@ -90,10 +92,8 @@ test_a_rolling_restart_of_awaited_nodes() {
 	form_store --set cluster.away_ms=5m
 	restart_in_turn
 	expect_sent "rolling restart" 30
-	# Each node has put off one save, which counts too.
-	ctl a snapshot save >"$WORK/output" 2>&1
 	await_saves 60 a b c
-	expect_mib "rolling restart, MiB written" $(($(written_bytes) - WRITTEN)) 900
+	expect_mib "rolling restart, MiB written" $(($(written_bytes) - WRITTEN)) 660
 }
 
 test_a_rolling_restart_with_the_defaults() {
@@ -102,6 +102,18 @@ test_a_rolling_restart_with_the_defaults() {
 	expect_sent "rolling restart with defaults" 600
 	await_saves 60 a b c
 	expect_mib "rolling restart with defaults, MiB written" $(($(written_bytes) - WRITTEN)) 660
+}
+
+test_a_restart_sends_no_large_value_again() {
+	local held
+	production_form --set cluster.away_ms=5m
+	generate --load 600 --value-size 100000 --repeat-after 20ms --timeout 10s --duration 0 >"$WORK/output" 2>&1
+	meter_bus match ip protocol 6 0xff
+	held=$(data_bytes c) PLACES=$(places)
+	node_stop c
+	production_start c
+	await_return
+	expect_figure "a restart with large values, sent / held" "$(bus_bytes) / $held" 0.2
 }
 
 # No request can be answered meanwhile, so the client rests.
@@ -182,17 +194,17 @@ test_a_crash_during_a_wait_keeps_what_was_done_before_the_stop() {
 	wait_until 40 has_items 0
 }
 
-test_a_stop_before_the_join_leaves_the_kept_file() {
+test_a_stop_before_the_join_leaves_the_snapshot() {
 	local sum
 	production_form --set cluster.away_ms=5m
 	store_items 20000
 	node_stop c
-	sum=$(cksum "$WORK"/c/*.kept)
+	sum=$(cksum "$WORK/c/snapshot")
 	node_kill a
 	node_kill b
 	production_start c
 	node_stop c
-	expect_equal "the file" "$(cksum "$WORK"/c/*.kept)" "$sum"
+	expect_equal "the file" "$(cksum "$WORK/c/snapshot")" "$sum"
 }
 
 has_kept_items() {
@@ -209,21 +221,18 @@ test_a_kill_during_a_catch_up_costs_no_full_copy() {
 	wait_until 60 has_kept_items
 	node_kill c
 	production_start c
-	logged c 'read the copies of its last stop partitions=[1-9]' || fail "the file is gone"
-	! logged c 'file of its copies is damaged' || fail "the node warns of a sound file"
 	wait_until 60 has_kept_items
 }
 
+# Only the last release writes FILE.kept.
 test_a_cut_file_is_used_and_a_foreign_one_stays() {
-	local file
-	production_form --set cluster.away_ms=5m
+	local file=$WORK/c/snapshot.kept
+	use_release "$LAST_RELEASE"
+	GODWITD=$OLD_GODWITD production_form --set cluster.away_ms=5m
 	store_items 5000
 	store_sizes a
 	PLACES=$(places)
 	node_stop c
-	logged c 'wrote its copies.* ms_max=5[0-9][0-9][0-9][0-9][0-9]$' || fail "the file gets more time than the hand-over has left"
-	file=$(echo "$WORK"/c/*.kept)
-	expect_equal "the file's mode" "$(stat -c %a "$file")" 600
 	truncate -s $(($(stat -c %s "$file") / 2)) "$file"
 	return_with_all_items
 	logged c 'read the copies of its last stop partitions=[1-9]' || fail "the file was not used"
@@ -236,7 +245,6 @@ test_a_cut_file_is_used_and_a_foreign_one_stays() {
 	[ ! -e "$file" ] || fail "what a power cut leaves of the file stays in the way"
 	echo "the operator's" >"$file"
 	node_stop c
-	logged c 'cannot write its copies.*File exists' || fail "the node does not say what is in its way"
 	return_with_all_items
 	logged c 'is another file: move it away' || fail "the node does not warn of the foreign file"
 	expect_equal "the foreign file" "$(cat "$file")" "the operator's"

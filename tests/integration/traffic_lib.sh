@@ -52,9 +52,9 @@ saves_of() {
 	find "$WORK" -maxdepth 1 -name "$1.log*" -exec sed -n 's/.*snapshot: saved .*bytes=\([0-9]*\).*/\1/p' {} +
 }
 
-# Prints the bytes of all snapshots and kept copies that the nodes have written.
+# Prints the bytes of all snapshots that the nodes have written.
 written_bytes() {
-	find "$WORK" -maxdepth 1 -name '[a-d].log*' -exec sed -n 's/.*snapshot: \(saved\|wrote\) .*bytes=\([0-9]*\).*/Sent \2/p' {} + | sum_sent
+	find "$WORK" -maxdepth 1 -name '[a-d].log*' -exec sed -n 's/.*snapshot: saved .*bytes=\([0-9]*\).*/Sent \1/p' {} + | sum_sent
 }
 
 # data_bytes NODE: prints the size of the keys and values of all its copies.

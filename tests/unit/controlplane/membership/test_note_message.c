@@ -22,7 +22,8 @@ static struct gossip_packet packet_of(uint32_t notes)
 			COPY_NOTE_DECLINE, PARTITION_COUNT_MAX - 1, PARTITION_EPOCH_MAX,
 			UINT64_MAX,        COPY_REASON_NO_MEMORY,   UINT32_MAX,
 			UINT64_MAX,        UINT64_MAX - 1,          UINT64_MAX - 2,
-			UINT32_MAX,        UINT32_MAX - 1,          UINT64_MAX - 3
+			UINT32_MAX,        UINT32_MAX - 1,          UINT64_MAX - 3,
+			UINT64_MAX - 4
 		};
 	}
 	return packet;
@@ -35,7 +36,7 @@ static bool are_notes_equal(const struct copy_note *a, const struct copy_note *b
 	       a->copy == b->copy && a->reason == b->reason && a->change == b->change &&
 	       a->version == b->version && a->items == b->items && a->bytes == b->bytes &&
 	       a->kind_of_copy == b->kind_of_copy && a->obstacle == b->obstacle &&
-	       a->digest == b->digest;
+	       a->digest == b->digest && a->saved_version == b->saved_version;
 }
 
 /* Beside the notes, a packet has room for a rumor about its receiver. */

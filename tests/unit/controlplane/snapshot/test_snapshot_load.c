@@ -371,6 +371,46 @@ static void large_values_are_whole(void)
 	unlink(path);
 }
 
+/* Returns the id that a value of three parts has after a load, and checks the value. */
+static uint64_t load_large_with_id(uint64_t parts_id, uint64_t flushed)
+{
+	static struct unit_dataplane dataplane;
+	static const uint8_t value[20000] = { 1, 2, 3 };
+	struct snapshot_record record;
+	struct snapshot_loaded loaded;
+	char problem[SNAPSHOT_PROBLEM_SIZE];
+	uint8_t key[UNIT_KEY_SIZE];
+	struct written written;
+	uint64_t id;
+
+	begin_file(&written);
+	record = record_of_number(key, 90);
+	record.value = value;
+	record.value_size = sizeof(value);
+	record.parts_id = parts_id;
+	add_record(&written, &record);
+	written.row.flushed = flushed;
+	end_file(&written);
+	open_dataplane(&dataplane, 1, 0);
+	CU_ASSERT_EQUAL(load(&dataplane, &loaded, problem), SNAPSHOT_GOOD);
+	finalize(&dataplane, 0);
+	check_large(&dataplane, 90, value, sizeof(value));
+	id = large_manifest_of(unit_dataplane_get(&dataplane, 0, 90)).id;
+	close_dataplane(&dataplane);
+	unlink(path);
+	return id;
+}
+
+/* The value has version 100. Its parts must be newer than the last flush, and older than itself. */
+static void a_large_value_keeps_its_id_if_its_parts_can_follow_that(void)
+{
+	CU_ASSERT_EQUAL(load_large_with_id(50, 0), 50);
+	CU_ASSERT_EQUAL(load_large_with_id(0, 0), 100);
+	CU_ASSERT_EQUAL(load_large_with_id(50, 60), 100);
+	CU_ASSERT_EQUAL(load_large_with_id(99, 0), 100);
+	CU_ASSERT_EQUAL(load_large_with_id(200, 0), 100);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -379,6 +419,7 @@ int main(void)
 		UNIT_TEST(a_damaged_one_is_refused),
 		UNIT_TEST(expired_and_flushed_items_are_left_out),
 		UNIT_TEST(large_values_are_whole),
+		UNIT_TEST(a_large_value_keeps_its_id_if_its_parts_can_follow_that),
 		{ NULL, NULL },
 	};
 	int fd = mkstemp(path);

@@ -41,6 +41,7 @@ static void records_come_back_equal(void)
 		{ .version = 4,
 		  .expires_at_ms = 5,
 		  .client_flags = 6,
+		  .parts_id = 2,
 		  .key = (const uint8_t *)"d",
 		  .key_size = 1 },
 	};
@@ -55,6 +56,7 @@ static void records_come_back_equal(void)
 		CU_ASSERT_EQUAL(read.version, records[i].version);
 		CU_ASSERT_EQUAL(read.expires_at_ms, records[i].expires_at_ms);
 		CU_ASSERT_EQUAL(read.client_flags, records[i].client_flags);
+		CU_ASSERT_EQUAL(read.parts_id, records[i].parts_id);
 		CU_ASSERT_EQUAL_FATAL(read.key_size, records[i].key_size);
 		CU_ASSERT_EQUAL(memcmp(read.key, records[i].key, read.key_size), 0);
 		CU_ASSERT_EQUAL_FATAL(read.value_size, records[i].value_size);
@@ -181,6 +183,27 @@ static void partitions_come_back_equal(void)
 	CU_ASSERT_FALSE(snapshot_partitions_read(contents, &section, &partition_count, read));
 }
 
+/* The first scan ends last, so it has the higher version, but it may lack the writes from 10 on. */
+static void a_scan_that_began_later_ranks_higher(void)
+{
+	const struct snapshot_partition rows[] = {
+		{ .epoch = 1, .version = version_make(1, 40), .version_lag = 30 },
+		{ .partition = 1, .epoch = 1, .version = version_make(1, 20), .saved_ms = 7 },
+	};
+	static struct snapshot_partition read[PARTITION_COUNT_MAX];
+	uint8_t contents[256];
+	struct snapshot_section section = { .count = 2 };
+	uint32_t partition_count;
+
+	section.size = snapshot_partitions_write(contents, 8, rows, 2);
+	CU_ASSERT_TRUE_FATAL(snapshot_partitions_read(contents, &section, &partition_count, read));
+	CU_ASSERT_EQUAL(read[0].version, rows[0].version);
+	CU_ASSERT_EQUAL(read[1].saved_ms, 7);
+	CU_ASSERT(snapshot_partition_rank(&read[0]) < snapshot_partition_rank(&read[1]));
+	contents[8 + SNAPSHOT_LAGGING_PARTITION_SIZE - 1] = 0xff; /* a lag above the version */
+	CU_ASSERT_FALSE(snapshot_partitions_read(contents, &section, &partition_count, read));
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -189,6 +212,7 @@ int main(void)
 		UNIT_TEST(a_record_cut_at_any_byte_is_refused),
 		UNIT_TEST(a_head_says_what_it_is),
 		UNIT_TEST(partitions_come_back_equal),
+		UNIT_TEST(a_scan_that_began_later_ranks_higher),
 		{ NULL, NULL },
 	};
 
