@@ -233,7 +233,7 @@ static const struct finding_kind {
 	  "Keep what must change together in one key, such as a hash. `resp.several_keys: off` "
 	  "refuses all transactions on several keys." },
 	{ "unsaved", "notice",
-	  "Partitions have come to a member, and its snapshot does not have them yet.",
+	  "Partitions or replicas have come to a member, and its snapshot does not have them yet.",
 	  "Wait. The member saves by itself, or at once with `godwitctl snapshot save`." },
 	{ "unsealed", "advice",
 	  "A member has `cluster.seal: off`, so keys and values cross the data network in "

@@ -51,7 +51,7 @@ test_a_power_cut_with_a_lost_disk() {
 }
 
 test_a_power_cut_with_a_lost_disk_and_eight_workers() {
-	lose_disk_in_power_cut --set data.workers=8
+	lose_disk_in_power_cut --set data.workers=8 --set node.memory_max=3G
 }
 
 test_a_power_cut_with_a_host_that_stays_off() {
