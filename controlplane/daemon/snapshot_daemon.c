@@ -17,7 +17,7 @@
 #include "controlplane/snapshot/snapshot_advice.h"
 #include "controlplane/snapshot/snapshot_convert.h"
 #include "controlplane/snapshot/snapshot_found.h"
-#include "controlplane/snapshot/snapshot_load.h"
+#include "controlplane/snapshot/snapshot_start.h"
 
 /* A load or a last save that makes no progress for so long hangs. */
 #define STALL_S_MAX 120u
@@ -250,7 +250,8 @@ static struct snapshot_load_options load_options(struct snapshot_daemon *daemon,
 	};
 }
 
-static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct dataplane *dataplane)
+static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct dataplane *dataplane,
+				  struct cluster *cluster)
 {
 	const struct snapshot_load_options options = load_options(daemon, dataplane);
 	struct snapshot_loaded loaded;
@@ -258,7 +259,7 @@ static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct datapla
 
 	daemon->told_ms = now_of(daemon);
 	__atomic_store_n(&daemon->options.guard->step, "load the snapshot", __ATOMIC_RELAXED);
-	outcome = snapshot_load(&options, &loaded);
+	outcome = snapshot_start_load(&options, &daemon->found.info, cluster, &loaded);
 	snapshot_reader_close(&daemon->found.reader);
 	if (outcome != SNAPSHOT_GOOD || is_signalled(daemon))
 		return outcome;
@@ -409,7 +410,7 @@ int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *data
 	if (daemon->found.is_dropped) {
 		snapshot_reader_close(&daemon->found.reader);
 	} else if (daemon->found.exists) {
-		enum snapshot_outcome outcome = load(daemon, dataplane);
+		enum snapshot_outcome outcome = load(daemon, dataplane, cluster_daemon_cluster(cluster));
 
 		if (outcome != SNAPSHOT_GOOD)
 			return refuse_file(daemon, outcome, error, error_size);

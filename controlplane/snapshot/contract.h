@@ -14,5 +14,6 @@
 #include "controlplane/snapshot/snapshot_found.h"
 #include "controlplane/snapshot/snapshot_load.h"
 #include "controlplane/snapshot/snapshot_scheduler.h"
+#include "controlplane/snapshot/snapshot_start.h"
 
 #endif

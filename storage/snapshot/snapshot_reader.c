@@ -197,8 +197,7 @@ static void apply_change(struct snapshot_info *info, struct snapshot_change chan
 	}
 }
 
-/* Moves the rows of previously owned partitions behind the others, whose order stays. */
-static void sort_out_previous(struct snapshot_info *info)
+void snapshot_info_sort_rows(struct snapshot_info *info)
 {
 	uint32_t count = 0;
 
@@ -210,7 +209,7 @@ static void sort_out_previous(struct snapshot_info *info)
 		info->rows[i] = info->rows[count];
 		info->rows[count++] = row;
 	}
-	info->previous_count = info->row_count - count;
+	info->previous_count += info->row_count - count;
 	info->row_count = count;
 }
 
@@ -280,7 +279,7 @@ enum snapshot_outcome snapshot_reader_info(struct snapshot_reader *reader,
 			    (unsigned long long)(reader->head.size - reader->file_size),
 			    (unsigned long long)reader->head.size);
 	outcome = read_info(reader, &buffer, info);
-	sort_out_previous(info);
+	snapshot_info_sort_rows(info);
 	free(buffer.bytes);
 	return outcome;
 }

@@ -76,6 +76,8 @@ void snapshot_reader_close(struct snapshot_reader *reader);
 enum snapshot_outcome snapshot_reader_info(struct snapshot_reader *reader,
 					   struct snapshot_info *info);
 void snapshot_info_free(struct snapshot_info *info);
+/* Moves each present row whose 'epoch_last' has become 0 to the former ones. The others keep their order. */
+void snapshot_info_sort_rows(struct snapshot_info *info);
 
 /* Reads the next section that has items into 'buffer', which then begins with the contents. NONE: that was all. After DAMAGED and TOO_NEW, which concern
  * one place, the next call goes on behind it.

@@ -72,7 +72,8 @@ test_a_stop_that_runs_out_of_time_is_foreseen_and_stalls_nobody() {
 	expect_at_most "the longest wait in ms" "$SLOWEST_MS" $((700 * TIME_FACTOR))
 	! node_is_gone c || fail "c has not waited for its disk"
 	rm "$WORK/hangs"
-	wait_until 20 logged c 'wrote its copies'
+	node_end c
+	expect_match "the last save" "$(grep 'snapshot: saved' "$(node_log c)" | tail -n 1)" 'items=[1-9]'
 	logged c 'stops before the hand-over is complete' || fail "c has not said that its time was over"
 }
 

@@ -72,6 +72,18 @@ test_a_stop_of_all_nodes_with_a_lost_disk() {
 	expect_all_items
 }
 
+# The stop has saved all copies of c, and a and b have replaced them.
+test_a_node_that_was_made_smaller_starts_without_its_replicas() {
+	form_with_items --set storage.memory=256M
+	generate --load 1200 --value-size 100000 --repeat-after 20ms --timeout 10s --duration 0 >"$WORK/output" 2>&1
+	node_stop c
+	PRODUCTION_OPTIONS+=(--set storage.memory=48M)
+	production_start c
+	logged c 'its saved replicas do not fit' || fail "the file has fitted"
+	wait_until 60 has_share c
+	expect_all_items
+}
+
 test_the_last_release_uses_the_saved_replicas() {
 	use_release "$LAST_RELEASE"
 	form_with_items

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Only a load shows exactly whether the items fit, so a failed one is undone and repeated. */
+#include "controlplane/snapshot/snapshot_start.h"
+
+#include <assert.h>
+#include <errno.h>
+
+#include "controlplane/recovery/contract.h"
+
+/* Returns how many replicas it has found. */
+static uint32_t make_replicas_former(struct snapshot_info *info, struct cluster *cluster)
+{
+	const uint32_t count = info->row_count;
+
+	recovery_recall_saved_table(cluster);
+	for (struct snapshot_partition *row = info->rows; row < info->rows + count; row++) {
+		if (recovery_is_saved_replica(cluster, row->partition, row->epoch_last))
+			row->epoch_last = 0;
+	}
+	snapshot_info_sort_rows(info);
+	return count - info->row_count;
+}
+
+static void drop_partition(const struct snapshot_load_options *options, uint32_t partition)
+{
+	struct partition_command command = { .kind = PARTITION_DROP,
+					     .partition = partition,
+					     .slot_max = UINT32_MAX };
+
+	while (dataplane_submit(options->dataplane, &command) == -EAGAIN)
+		options->wait(options->context);
+	while (!partition_command_is_done(&command))
+		options->wait(options->context);
+}
+
+enum snapshot_outcome snapshot_start_load(const struct snapshot_load_options *options,
+					  struct snapshot_info *info, struct cluster *cluster,
+					  struct snapshot_loaded *loaded)
+{
+	const struct snapshot_reader start = *options->reader;
+	const enum snapshot_outcome outcome = snapshot_load(options, loaded);
+	const uint32_t replica_count =
+		outcome == SNAPSHOT_NONE ? make_replicas_former(info, cluster) : 0;
+
+	assert(info == options->info);
+	if (replica_count == 0)
+		return outcome;
+	log_warning(cluster_log(cluster), "snapshot",
+		    "its saved replicas do not fit into memory, so it starts without them",
+		    "partitions=%u", replica_count);
+	for (uint32_t i = 0; i < info->row_count + info->previous_count; i++)
+		drop_partition(options, info->rows[i].partition);
+	*options->reader = start;
+	return snapshot_load(options, loaded);
+}
