@@ -152,34 +152,3 @@ int bus_answer_decode(struct bus_answer *answer, const uint8_t *bytes, size_t si
 	godwit__channel_answer__free_unpacked(message, NULL);
 	return result;
 }
-
-static bool families_differ(const struct node_address *a, const struct node_address *b)
-{
-	return !node_address_is_none(a) && !node_address_is_none(b) &&
-	       node_address_family(a) != node_address_family(b);
-}
-
-bool bus_peer_has_other_family(const struct bus_peer *self, const struct bus_peer *peer,
-			       char *detail)
-{
-	const bool is_data = families_differ(&self->data, &peer->data);
-
-	if (!is_data && !families_differ(&self->control, &peer->control))
-		return false;
-	snprintf(detail, BUS_DETAIL_SIZE,
-		 "the %s of %s is IPv%d, unlike the other node's: all nodes of a cluster need "
-		 "the same family",
-		 is_data ? "data.address" : "bus address", self->name,
-		 node_address_is_ipv4(is_data ? &self->data : &self->control) ? 4 : 6);
-	return true;
-}
-
-bool bus_peer_places_otherwise(const struct bus_peer *member, const struct bus_peer *joining,
-			       char *detail)
-{
-	if (!((member->features ^ joining->features) & WIRE_FEATURE_SLOTS))
-		return false;
-	snprintf(detail, BUS_DETAIL_SIZE, "the cluster was created %s",
-		 node_slots_advice(member->features & WIRE_FEATURE_SLOTS));
-	return true;
-}

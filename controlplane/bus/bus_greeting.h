@@ -41,16 +41,6 @@ static inline uint64_t bus_peer_bits(uint64_t id)
 	return UINT64_C(1) << (id % 64) | UINT64_C(1) << (id / 64 % 64);
 }
 
-/* Whether the two cannot be in one cluster, because their data addresses or their bus addresses are of different families. If so, 'detail'
- * of BUS_DETAIL_SIZE bytes says that.
- */
-bool bus_peer_has_other_family(const struct bus_peer *self, const struct bus_peer *peer,
-			       char *detail);
-
-/* Whether the two place keys differently. If so, 'detail' tells the operator what to do. */
-bool bus_peer_places_otherwise(const struct bus_peer *member, const struct bus_peer *joining,
-			       char *detail);
-
 /* Why a node does not take part in a channel. Numbers are on the wire: never change one. */
 enum [[nodiscard]] bus_refusal {
 	BUS_ACCEPTED = 0,
