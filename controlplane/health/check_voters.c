@@ -17,18 +17,18 @@ static void check_disks(struct findings *f)
 
 		if (member && member->node.health.troubles & NODE_TROUBLE_VOTES_UNSAVED)
 			cluster_check_found(f, "votes_unsaved",
-					    "%s cannot save its votes: repair the disk of its "
-					    "cluster.votes_file or storage.snapshot, and start it "
-					    "again if this message stays. Its log has the reason",
+					    "%s cannot save its votes: give its cluster.votes_file "
+					    "or storage.snapshot a writable path of its own, or "
+					    "repair that disk, and start it again if this message "
+					    "stays. Its log has the reason",
 					    member->node.name);
 	}
 }
 
-/* Returns the first living member that announces the trait, or NULL. Index 0 is this node. */
-static const struct member *find_with_trait(const struct findings *f, uint32_t first_index,
-					    enum node_trait trait)
+/* Returns the first other living member that announces the trait, or NULL. */
+static const struct member *find_other_with_trait(const struct findings *f, enum node_trait trait)
 {
-	for (uint32_t i = first_index; i < membership_index_end(cluster_members(f->cluster)); i++) {
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(f->cluster)); i++) {
 		const struct member *member = cluster_check_living(f, i);
 
 		if (member && member->node.health.traits & trait)
@@ -37,23 +37,10 @@ static const struct member *find_with_trait(const struct findings *f, uint32_t f
 	return NULL;
 }
 
-void cluster_advise_votes_file(struct findings *f)
-{
-	const struct member *member = find_with_trait(f, 0, NODE_TRAIT_LACKS_VOTES_FILE);
-
-	if (member)
-		cluster_check_notice(
-			f, "votes_file_missing",
-			"%s cannot use its cluster.votes_file, so after a power cut the cluster "
-			"may wait for all hosts: give it a writable path of its own, and start it "
-			"again. Its log has the reason",
-			member->node.name);
-}
-
 /* Only one member is reported, since the remedy is the same for all. */
 static void check_seeds(struct findings *f)
 {
-	const struct member *other = find_with_trait(f, 1, NODE_TRAIT_STRAY_SEED);
+	const struct member *other = find_other_with_trait(f, NODE_TRAIT_STRAY_SEED);
 	char address[NODE_ADDRESS_TEXT_SIZE];
 	struct node_address seed;
 	const bool is_own = cluster_find_stray_seed(f->cluster, &seed);

@@ -473,7 +473,6 @@ uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *p
 	cluster_advise_settings(&findings);
 	cluster_advise_copies(&findings);
 	cluster_advise_failover(&findings);
-	cluster_advise_votes_file(&findings);
 	cluster_advise_partitions(&findings);
 	cluster_advise_workers(&findings);
 	cluster_advise_rates(&findings);

@@ -104,7 +104,6 @@ void cluster_advise_flapping(struct findings *findings);
 void cluster_advise_failover(struct findings *findings);
 
 /* Gives advice about the first member that works without the file of votes that it should have. */
-void cluster_advise_votes_file(struct findings *findings);
 
 /* --- check_stops.c --- */
 

@@ -123,17 +123,19 @@ test_a_cache_without_the_file_warns_of_a_retired_seed_until_each_node_has_one() 
 	await_check 30 a b c
 }
 
-test_caches_that_share_the_file_or_lack_its_folder_pass_the_check() {
+test_caches_that_share_the_file_or_lack_its_folder_fail_the_check() {
 	local node files=(shared shared missing/votes)
 	net_create a
 	for node in 1 2 3; do
 		socket_node $node --set storage.mode=cache --set cluster.votes_file="$WORK/${files[node - 1]}" \
 			--set cluster.join=127.0.0.1:7800,127.0.0.2:7800,127.0.0.3:7800 --set cluster.expect=3
 	done
-	wait_until 40 ctl a cluster check --strict >/dev/null 2>&1
-	wait_until 10 check_says a 'n[23] cannot use its cluster.votes_file' --wide
+	wait_until 40 check_says a 'n2 cannot save its votes: .* a writable path'
+	wait_until 40 check_says a 'n3 cannot save its votes'
+	expect_equal "exit code of the check" "$(code_of ctl a cluster check)" 1
 	logged a/2 'cannot use the file for its votes.*another process has it' || fail "n2 does not warn"
 	logged a/3 'cannot use the file for its votes.*No such file' || fail "n3 does not warn"
+	wait_until 20 ctl a --server 127.0.0.1 set key value >"$WORK/output" 2>&1
 }
 
 test_a_file_of_another_kind_is_left_alone() {
