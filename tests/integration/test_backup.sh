@@ -47,7 +47,7 @@ test_a_restore_keeps_newer_values_and_can_be_repeated() {
 	single 2 --set storage.partitions=4
 	at 2 set kept:7 newer >/dev/null
 	at 2 set brief newer >/dev/null
-	head -n 500 "$WORK/backup" | expect_outcome 5 'lacks its end.*failed after 499 items' at 2 restore -
+	numbered_items 499 | grep -v '"kept:7"' | at 2 import 2>"$WORK/output"
 	expect_outcome 0 'the restore is complete: .* 1 expired' at 2 restore "$WORK/backup"
 	expect_outcome 0 ' 0 items stored, 1000 kept' at 2 restore "$WORK/backup"
 	expect_equal "newer values" "$(at 2 get kept:7) $(at 2 get brief)" "newer newer"
@@ -68,6 +68,38 @@ test_a_damaged_file_restores_nothing() {
 	expect_outcome 5 'Is a directory' at 1 restore "$WORK"
 	expect_outcome 2 "unexpected argument '--force'" at 1 restore --force "$WORK/backup"
 	expect_equal "keys" "$(at 1 keys)" ""
+}
+
+test_a_damaged_pipe_restores_nothing() {
+	local bad
+	backed_up_single 1000
+	at 1 flush
+	sed '900s/00000/00100/' "$WORK/backup" >"$WORK/damaged"
+	head -n -1 "$WORK/backup" >"$WORK/cut-between-lines"
+	head -c -2000 "$WORK/backup" >"$WORK/cut-in-a-line"
+	mkfifo "$WORK/fifo"
+	for bad in "$WORK"/{damaged,cut-between-lines,cut-in-a-line}; do
+		expect_outcome 5 'nothing was restored' at 1 restore - < <(cat "$bad")
+		expect_outcome 5 'nothing was restored' at 1 restore --overwrite /dev/stdin < <(cat "$bad")
+		expect_outcome 5 'nothing was restored' at 1 restore <(cat "$bad")
+		cat "$bad" >"$WORK/fifo" &
+		expect_outcome 5 'nothing was restored' at 1 restore "$WORK/fifo"
+	done
+	expect_outcome 5 'damaged at line 900' at 1 restore <(cat "$WORK/damaged")
+	expect_equal "keys" "$(at 1 keys)" ""
+}
+
+# restore_in_a_pod FOLDER: as in a container that can write only to its working directory FOLDER, and to /dev/shm.
+restore_in_a_pod() {
+	in_net a unshare --mount sh -ec 'mount --bind /var/tmp /var/tmp; mount -o remount,bind,ro /var/tmp; cd "$1"; shift; exec "$@"' - "$1" \
+		env TMPDIR=/dev/shm "$GODWITCTL" --server 127.0.0.1 --admin http://127.0.0.1:7780 restore - < <(cat "$WORK/backup")
+}
+
+test_a_pipe_is_copied_to_the_volume_of_a_read_only_container() {
+	backed_up_single 1000
+	at 1 flush
+	expect_outcome 5 'set TMPDIR to a writable directory on a disk.*nothing was restored' restore_in_a_pod /dev/shm
+	expect_outcome 0 '1000 items stored' restore_in_a_pod "$BUILD"
 }
 
 test_a_backup_that_fails_leaves_the_older_file() {
@@ -95,7 +127,10 @@ test_a_full_target_is_an_error() {
 	expect_outcome 5 'do not fit' at 2 restore --prepare <(cat "$WORK/backup")
 	expect_outcome 5 'do not fit.*nothing was restored' at 2 restore <(cat "$WORK/backup")
 	expect_equal "keys" "$(at 2 keys)" ""
-	TMPDIR=$WORK/none expect_outcome 5 'room is not checked.*names the full node.*restore has failed' at 2 restore <(cat "$WORK/backup")
+	single 4 --set storage.memory=32M
+	hold_restore at 4
+	numbered_items 20000 | sed s/kept:/other:/ | at 4 import 2>"$WORK/output"
+	expect_held_to_end 5 'names the full node.*restore has failed'
 	single 3 --set storage.memory=16M --set storage.mode=cache
 	expect_outcome 5 'will evict.*has evicted.*restore has failed' at 3 restore "$WORK/backup"
 }
@@ -117,18 +152,20 @@ test_only_what_a_restore_adds_needs_room() {
 	expect_outcome 0 '12000 items stored' at 2 restore "$WORK/backup"
 }
 
-test_the_copy_of_a_pipe_is_encrypted_and_may_lack_space() {
+test_the_copy_of_a_pipe_is_encrypted_and_needs_space() {
 	local copy
 	backed_up_single 1000
 	at 1 flush
-	(ulimit -f 500 && expect_outcome 0 'room is not checked.*1000 items stored' at 1 restore <(cat "$WORK/backup"))
+	(ulimit -f 500 && expect_outcome 5 'cannot be verified: set TMPDIR.*nothing was restored' at 1 restore <(cat "$WORK/backup"))
+	TMPDIR=$WORK/none expect_outcome 5 "pipe to $WORK/none, .*nothing was restored" at 1 restore <(cat "$WORK/backup")
+	expect_equal "keys" "$(at 1 keys)" ""
 	ip netns exec "$(net_name a)" "$GODWITCTL" --server 127.0.0.1 --admin http://127.0.0.1:7780 restore <(held_pipe <"$WORK/backup") >"$WORK/held.log" 2>&1 &
 	HELD=$!
 	wait_until 20 test -e "$WORK/is-held"
 	copy=$(find "/proc/$HELD/fd" -lname '*/godwit-* (deleted)')
 	wait_until 10 test -s "$copy"
 	expect_equal "readable keys" "$(grep -ac kept: "$copy")" 0
-	expect_held_to_end 0 '1000 kept'
+	expect_held_to_end 0 '1000 items stored'
 }
 
 has_announced_items() {
@@ -338,7 +375,7 @@ test_the_room_is_checked_although_the_leader_hangs() {
 	item a flush >"$WORK/output" 2>&1
 	leader=$(leader_at a)
 	asked=$(printf '%s\n' a b | grep -vx -m 1 "$leader")
-	SPOOL=/var/tmp hold_restore item "$asked"
+	hold_verification item "$asked"
 	node_signal "$leader" STOP
 	expect_held_to_check_room 3000
 	node_kill "$leader"
@@ -351,7 +388,7 @@ test_a_full_store_is_restored_although_the_asked_port_closes() {
 	expect_outcome 5 'memory is full' item a import <"$WORK/items"
 	item a backup "$WORK/backup" >"$WORK/output" 2>&1
 	item a flush >"$WORK/output"
-	SPOOL=/var/tmp hold_restore item a
+	hold_verification item a
 	in_net a nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }; add rule inet wall in iif data tcp dport 7781 reject'
 	expect_held_to_check_room "$(grep -c '^{"key"' "$WORK/backup")"
 }

@@ -29,7 +29,7 @@ $(BUILD)/tests/shapes/memif_cable: $(BUILD)/obj/tests/shapes/memif_cable.o $(LIB
 	$(call say,LINK,$@)
 	$(Q)$(LINK) -o $@ $^ $(LIBS_SERVER)
 
-$(BUILD)/tests/shapes/hanging_disk.so $(BUILD)/tests/shapes/stock_buffers.so $(BUILD)/tests/card/mock_cpus.so: $(BUILD)/%.so: %.c
+$(BUILD)/tests/shapes/hanging_disk.so $(BUILD)/tests/shapes/held_copy.so $(BUILD)/tests/shapes/stock_buffers.so $(BUILD)/tests/card/mock_cpus.so: $(BUILD)/%.so: %.c
 	@mkdir -p $(@D)
 	$(call say,CC,$<)
 	$(Q)$(CC) $(STANDARD) -O1 $(WARNINGS) -shared -fPIC -o $@ $<

@@ -15,10 +15,15 @@
 #include <unistd.h>
 
 #define PIECE_SIZE 65536u
+/* The file is written out at this interval. Unwritten pages count against the memory limit of a
+ * container, which a node may share, and the kernel cannot free them at once.
+ */
+#define UNWRITTEN_SIZE_MAX (4u << 20)
 
 struct pipe_spool {
 	int pipe;
 	int file;
+	const char *folder;
 	enum pipe_spool_place place;
 	uint8_t key[crypto_stream_chacha20_KEYBYTES];
 	uint64_t file_size_max;
@@ -26,7 +31,6 @@ struct pipe_spool {
 	uint64_t file_size;
 	/* The present pass has read so many of the kept bytes. */
 	uint64_t at;
-	bool is_last_pass;
 	/* These bytes follow those of the file. */
 	size_t newest_size;
 	uint8_t newest[PIECE_SIZE];
@@ -36,37 +40,55 @@ struct pipe_spool {
 	uint64_t piece_end;
 };
 
-static void measure_space(struct pipe_spool *spool, bool may_use_memory)
-{
-	struct statfs disk;
-	struct rlimit limit;
-
-	if (spool->file < 0 || fstatfs(spool->file, &disk) != 0 ||
-	    getrlimit(RLIMIT_FSIZE, &limit) != 0 || (disk.f_type == TMPFS_MAGIC && !may_use_memory))
-		return;
-	spool->place = disk.f_type == TMPFS_MAGIC ? PIPE_SPOOL_IN_MEMORY : PIPE_SPOOL_ON_DISK;
-	spool->file_size_max = MIN(disk.f_bavail * (uint64_t)disk.f_bsize / 2, limit.rlim_cur);
-}
-
-/* The folder /tmp may be in memory. */
-const char *pipe_spool_folder(void)
-{
-	const char *folder = getenv("TMPDIR");
-
-	return folder && folder[0] ? folder : "/var/tmp";
-}
-
 /* Some file systems of containers lack O_TMPFILE. */
-static int open_nameless_file(void)
+static int open_nameless_file(const char *folder)
 {
 	char path[PATH_MAX];
 	int file;
 
-	snprintf(path, sizeof(path), "%s/godwit-XXXXXX", pipe_spool_folder());
+	snprintf(path, sizeof(path), "%s/godwit-XXXXXX", folder);
 	file = mkostemp(path, O_CLOEXEC);
 	if (file >= 0)
 		unlink(path);
 	return file;
+}
+
+/* Makes the spool's file in 'folder'. Returns 0, -EMEDIUMTYPE for a folder in memory, or -errno. */
+static int use_folder(struct pipe_spool *spool, const char *folder, bool may_use_memory)
+{
+	struct statfs disk;
+	struct rlimit limit;
+	bool is_in_memory;
+
+	if (statfs(folder, &disk) != 0 || getrlimit(RLIMIT_FSIZE, &limit) != 0)
+		return -errno;
+	is_in_memory = disk.f_type == TMPFS_MAGIC || disk.f_type == RAMFS_MAGIC;
+	if (is_in_memory && !may_use_memory)
+		return -EMEDIUMTYPE;
+	spool->file = open_nameless_file(folder);
+	if (spool->file < 0)
+		return -errno;
+	spool->folder = folder;
+	spool->place = is_in_memory ? PIPE_SPOOL_IN_MEMORY : PIPE_SPOOL_ON_DISK;
+	spool->file_size_max = MIN(disk.f_bavail * (uint64_t)disk.f_bsize / 2, limit.rlim_cur);
+	return 0;
+}
+
+/* A TMPDIR that cannot be written is the user's mistake, so no other disk is filled in its place.
+ * The folder /tmp is often in memory. In a container with a read-only root, the working directory
+ * is the volume.
+ */
+static void choose_folder(struct pipe_spool *spool, bool may_use_memory)
+{
+	const char *named = getenv("TMPDIR");
+	const bool is_named = named && named[0];
+
+	spool->file = -1;
+	spool->folder = is_named ? named : "/var/tmp";
+	if (is_named && use_folder(spool, named, may_use_memory) != -EMEDIUMTYPE)
+		return;
+	if (use_folder(spool, "/var/tmp", may_use_memory) != 0)
+		use_folder(spool, ".", may_use_memory);
 }
 
 struct pipe_spool *pipe_spool_create(int pipe, bool may_use_memory)
@@ -76,8 +98,7 @@ struct pipe_spool *pipe_spool_create(int pipe, bool may_use_memory)
 	if (!spool)
 		return NULL;
 	spool->pipe = pipe;
-	spool->file = open_nameless_file();
-	measure_space(spool, may_use_memory);
+	choose_folder(spool, may_use_memory);
 	crypto_stream_chacha20_keygen(spool->key);
 	return spool;
 }
@@ -92,6 +113,11 @@ void pipe_spool_destroy(struct pipe_spool *spool)
 enum pipe_spool_place pipe_spool_place(const struct pipe_spool *spool)
 {
 	return spool->place;
+}
+
+const char *pipe_spool_folder(const struct pipe_spool *spool)
+{
+	return spool->folder;
 }
 
 /* Encrypts or decrypts into 'spool->piece'. The nonce is the piece's offset. */
@@ -111,6 +137,9 @@ static bool save_newest(struct pipe_spool *spool)
 	}
 	spool->file_size += PIECE_SIZE;
 	spool->newest_size = 0;
+	if (spool->file_size % UNWRITTEN_SIZE_MAX == 0)
+		sync_file_range(spool->file, 0, 0,
+				SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
 	return true;
 }
 
@@ -156,15 +185,13 @@ ssize_t pipe_spool_read(struct pipe_spool *spool, uint8_t *bytes, size_t size)
 	ssize_t got;
 
 	if (spool->at == spool->file_size + spool->newest_size)
-		return spool->is_last_pass ? read(spool->pipe, bytes, size)
-					   : read_and_keep(spool, bytes, size);
+		return read_and_keep(spool, bytes, size);
 	got = pipe_spool_read_at(spool, bytes, size, spool->at);
 	spool->at += (uint64_t)MAX(got, 0);
 	return got;
 }
 
-void pipe_spool_rewind(struct pipe_spool *spool, bool is_last_pass)
+void pipe_spool_rewind(struct pipe_spool *spool)
 {
 	spool->at = 0;
-	spool->is_last_pass = is_last_pass;
 }

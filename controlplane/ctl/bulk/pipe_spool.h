@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Lets a pipe be read several times, by keeping its bytes in a temporary file.
  *
- * The file is in $TMPDIR or /var/tmp. It has no name, is encrypted under a key that ends with the
- * process, and takes half of the free space at most. A file system in memory is used only on request,
- * because a node may need that memory.
- * Without room no byte is lost: the last pass still gets them all.
+ * The file is in the first of $TMPDIR, /var/tmp and the working directory that is on a disk. A file
+ * system in memory is used only on request, because a node may need that memory. The file has no
+ * name, is encrypted under a key that ends with the process, and takes half of the free space at most.
  *
  * Thread safety: one thread at a time uses a spool.
  */
@@ -17,8 +16,6 @@
 
 struct pipe_spool;
 
-const char *pipe_spool_folder(void);
-
 /* Borrows the pipe. Returns NULL without memory. */
 struct pipe_spool *pipe_spool_create(int pipe, bool may_use_memory);
 /* It accepts NULL. */
@@ -26,12 +23,14 @@ void pipe_spool_destroy(struct pipe_spool *spool);
 
 enum pipe_spool_place { PIPE_SPOOL_NOWHERE, PIPE_SPOOL_IN_MEMORY, PIPE_SPOOL_ON_DISK };
 enum pipe_spool_place pipe_spool_place(const struct pipe_spool *spool);
+/* Returns the folder of the file. Without a file, it returns the first one that was tried. */
+const char *pipe_spool_folder(const struct pipe_spool *spool);
 
 /* Works like pread() on the bytes that have been kept. */
 ssize_t pipe_spool_read_at(struct pipe_spool *spool, uint8_t *bytes, size_t size, uint64_t at);
-/* Works like read(). Before the last pass, it fails with ENOSPC where it could not keep more. */
+/* Works like read(). It fails with ENOSPC where it cannot keep more. */
 ssize_t pipe_spool_read(struct pipe_spool *spool, uint8_t *bytes, size_t size);
 /* Begins another pass. */
-void pipe_spool_rewind(struct pipe_spool *spool, bool is_last_pass);
+void pipe_spool_rewind(struct pipe_spool *spool);
 
 #endif

@@ -55,7 +55,7 @@ static int fill_copy(struct snapshot_input *copy)
 	return got < 0 ? errno : 0;
 }
 
-/* Unlike a backup, a snapshot cannot be read without a copy, so a folder in memory is used too. */
+/* A folder in memory is used too, with a warning, because a snapshot is also read where no node runs. */
 static enum ctl_exit copy_to_file(struct snapshot_spool *spool, struct ctl *ctl, int pipe)
 {
 	struct pipe_spool *kept = pipe_spool_create(pipe, true);
@@ -69,13 +69,13 @@ static enum ctl_exit copy_to_file(struct snapshot_spool *spool, struct ctl *ctl,
 		command_fail(ctl, CTL_OK,
 			     "warning: the copy of the pipe in %s takes memory, which a node may "
 			     "need; set TMPDIR to a directory on a disk",
-			     pipe_spool_folder());
+			     pipe_spool_folder(kept));
 	error = pipe_spool_place(kept) == PIPE_SPOOL_NOWHERE ? ENOSPC : fill_copy(&spool->copy);
 	if (error == ENOSPC)
 		return command_fail(ctl, CTL_ERROR,
 				    "cannot copy the snapshot from the pipe to %s: set TMPDIR to a "
 				    "writable directory with twice its size free, or name the file",
-				    pipe_spool_folder());
+				    pipe_spool_folder(kept));
 	return error == 0
 		       ? CTL_OK
 		       : command_fail(ctl, CTL_ERROR, "cannot read the pipe: %s", strerror(error));

@@ -127,15 +127,16 @@ static enum ctl_exit open_input(struct ctl *ctl, int argc, char **argv, int *fd)
 
 	if (code != CTL_OK)
 		return code;
-	*fd = strcmp(argv[1], "-") == 0 ? dup(STDIN_FILENO) : open(argv[1], O_RDONLY | O_CLOEXEC);
+	/* Standard input may be a socket, which cannot be opened by a name. */
+	*fd = strcmp(argv[1], "-") == 0 || strcmp(argv[1], "/dev/stdin") == 0
+		      ? dup(STDIN_FILENO)
+		      : open(argv[1], O_RDONLY | O_CLOEXEC);
 	if (*fd < 0)
 		return command_fail(ctl, CTL_ERROR, "cannot open %s: %s", argv[1], strerror(errno));
 	return CTL_OK;
 }
 
-/* CTL_NO: the input is not a complete backup. The items are added to 'room' unless it is NULL.
- * For a spooled pipe it also means that the spool is full, and the next pass names any damage.
- */
+/* CTL_NO: the input is not a complete backup. The items are added to 'room' unless it is NULL. */
 static enum ctl_exit verify(struct ctl *ctl, struct restore_sections *sections,
 			    struct backup *backup, struct room_check *room)
 {
@@ -159,12 +160,11 @@ static enum ctl_exit verify(struct ctl *ctl, struct restore_sections *sections,
 	if (command_is_interrupted())
 		code = command_fail(ctl, CTL_ERROR, "interrupted by a signal");
 	else if (sections->spool && reader->scan.input.error == ENOSPC)
-		code = command_fail(
-			ctl, CTL_NO,
-			"warning: the room is not checked, because no disk has space for a copy of "
-			"the pipe; name a directory in TMPDIR, or use --prepare first");
-	else if (sections->spool && outcome == ITEM_READER_BAD)
-		code = CTL_NO;
+		code = command_fail(ctl, CTL_ERROR,
+				    "cannot copy the backup from the pipe to %s, so it cannot be "
+				    "verified: set TMPDIR to a writable directory on a disk with "
+				    "twice its size free, or name a file",
+				    pipe_spool_folder(sections->spool));
 	else if (outcome == ITEM_READER_UNREADABLE)
 		code = command_fail(ctl, CTL_ERROR, "cannot read the backup: %s",
 				    strerror(reader->scan.input.error));
@@ -223,7 +223,7 @@ static enum ctl_exit run_pass(struct restore *restore, struct write_job *job, co
 	enum ctl_exit code;
 
 	if (restore->sections.spool)
-		pipe_spool_rewind(restore->sections.spool, !job->room);
+		pipe_spool_rewind(restore->sections.spool);
 	job->keeps_present = !restore->overwrites;
 	progress_init_logged(&job->progress, restore->ctl, verb, restore->item_count);
 	code = restore_sections_run(&restore->sections, restore->link.transfer, job);
@@ -280,16 +280,12 @@ static enum ctl_exit prepare(struct restore *restore, enum room_verdict *verdict
 	const bool is_read_once =
 		restore_sections_is_pipe(&restore->sections) && !restore->sections.spool;
 	struct backup whole = { 0 };
-	struct ctl *ctl = restore->ctl;
-	enum ctl_exit code;
 
 	room_check_await_announcements(&restore->link.watch);
 	if (!is_read_once) {
 		room_check_init(&restore->room, restore->link.watch.cluster);
-		code = verify(ctl, &restore->sections, &whole, &restore->room);
-		/* Release 0.4.0 promises that a pipe is stored as far as it is good. */
-		if (code != CTL_OK)
-			return code == CTL_NO && restore->sections.spool ? CTL_OK : CTL_ERROR;
+		if (verify(restore->ctl, &restore->sections, &whole, &restore->room) != CTL_OK)
+			return CTL_ERROR;
 		restore->item_count = whole.items;
 		*verdict = room_check_glance(&restore->room, &restore->link.watch.retry);
 		if (*verdict != ROOM_LACKS)
@@ -377,8 +373,9 @@ const struct command commands_backup[] = {
 	  "deleted since the backup return.\n"
 	  "First the file is verified, and free memory is checked. Partitions move if they would "
 	  "not fit otherwise, which needs the right admin. "
-	  "--prepare does only that, and stores nothing. A pipe is copied to "
-	  "$TMPDIR or /var/tmp for that; without space there, give it to --prepare first.\n"
+	  "--prepare does only that, and stores nothing. A damaged backup stores nothing either.\n"
+	  "A pipe is first copied to a disk: to $TMPDIR, /var/tmp or the working directory. That "
+	  "needs twice its size free.\n"
 	  "The exit code is 0 only if the restore is complete. After a failure, run it again.\n",
 	  run_restore, COMMAND_CHANGES },
 	{ 0 },

@@ -33,7 +33,7 @@ static void print_help(FILE *out)
 	      "  GODWIT_CA_FILE              in place of --ca-file\n"
 	      "  GODWIT_CERT_FILE            in place of --cert-file\n"
 	      "  GODWIT_KEY_FILE             in place of --key-file\n"
-	      "  TMPDIR                      for a playground, and for a snapshot from a pipe\n"
+	      "  TMPDIR                      for a playground, and for the copy of a pipe\n"
 	      "\nexit codes:\n"
 	      "  0  done\n"
 	      "  1  no: not found, or the condition is not met\n"
