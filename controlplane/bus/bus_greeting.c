@@ -26,9 +26,10 @@ const char *bus_refusal_name(enum bus_refusal refusal)
 		[BUS_REFUSED_BUSY] = "busy",
 		[BUS_REFUSED_OTHER] = "other",
 		[BUS_REFUSED_DATA] = "data_address_taken",
+		[BUS_REFUSED_RETIRED] = "retired",
 	};
 
-	return refusal <= BUS_REFUSED_DATA ? names[refusal] : "other";
+	return refusal <= BUS_REFUSED_LAST ? names[refusal] : "other";
 }
 
 /* A Peer and what its pointers point into. */
@@ -53,6 +54,7 @@ static void peer_encode(const struct bus_peer *peer, struct peer_message *room)
 	message->may_start_anew = peer->may_start_anew;
 	message->may_found = peer->may_found;
 	message->brings_items = peer->brings_items;
+	message->knows_retirement = peer->knows_retirement;
 	message->remembered = peer->remembered;
 	message->data = node_address_encode(&peer->data, &room->data);
 	message->workers = peer->workers;
@@ -77,6 +79,7 @@ static int peer_decode(struct bus_peer *peer, const Godwit__Peer *message)
 	peer->may_start_anew = message->may_start_anew;
 	peer->may_found = message->may_found;
 	peer->brings_items = message->brings_items;
+	peer->knows_retirement = message->knows_retirement;
 	peer->remembered = message->remembered;
 	peer->workers = (uint16_t)message->workers;
 	peer->features = message->features;
@@ -146,7 +149,7 @@ int bus_answer_decode(struct bus_answer *answer, const uint8_t *bytes, size_t si
 	if (!message)
 		return -EINVAL;
 	result = peer_decode(&answer->peer, message->peer);
-	answer->refusal = message->refusal <= BUS_REFUSED_DATA ? (enum bus_refusal)message->refusal
+	answer->refusal = message->refusal <= BUS_REFUSED_LAST ? (enum bus_refusal)message->refusal
 							       : BUS_REFUSED_OTHER;
 	copy_detail(answer->detail, message->detail);
 	godwit__channel_answer__free_unpacked(message, NULL);

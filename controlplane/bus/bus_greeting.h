@@ -31,6 +31,7 @@ struct bus_peer {
 	bool may_start_anew;      /* with another partition_count */
 	bool may_found;           /* not a member yet, and founds a cluster when it finds none */
 	bool brings_items; /* not a member yet, and has the snapshot of a node that ran by itself */
+	bool knows_retirement; /* It understands BUS_REFUSED_RETIRED, which release 0.7.0 does not. */
 	/* It is going to continue the cluster of its snapshot, or waits for its members: bus_peer_bits() of each of them. 0 = neither. */
 	uint64_t remembered;
 };
@@ -56,6 +57,8 @@ enum [[nodiscard]] bus_refusal {
 	BUS_REFUSED_BUSY = 9,       /* too many channels, or the service takes no more at present */
 	BUS_REFUSED_OTHER = 10,     /* a reason that only a newer version knows */
 	BUS_REFUSED_DATA = 11,      /* a living member has the caller's data address */
+	BUS_REFUSED_RETIRED = 12,   /* the operator has removed the caller */
+	BUS_REFUSED_LAST = BUS_REFUSED_RETIRED,
 };
 
 /* "not_member": for logs and JSON. */

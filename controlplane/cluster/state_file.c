@@ -428,6 +428,17 @@ static int check_content(int fd, size_t size)
 	return result;
 }
 
+bool state_file_find_path(char path[static PATH_MAX], const char *named, const char *snapshot)
+{
+	if (named && named[0])
+		snprintf(path, PATH_MAX, "%s", named);
+	else if (snapshot && snapshot[0])
+		snprintf(path, PATH_MAX, "%s" STATE_FILE_ENDING, snapshot);
+	else
+		return false;
+	return true;
+}
+
 int state_file_check_path(const char *path)
 {
 	struct stat status;

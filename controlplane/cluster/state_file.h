@@ -4,6 +4,7 @@
 #define CONTROLPLANE_CLUSTER_STATE_FILE_H
 
 #include <event2/event.h>
+#include <limits.h>
 
 #include "controlplane/cluster/cluster_config.h"
 
@@ -31,6 +32,9 @@ struct state_file_options {
  * Thread safety: none; the event loop owns it. A thread of its own waits for the disk.
  */
 struct state_file;
+
+/* Writes the file's path for these values of cluster.votes_file and storage.snapshot, which may be NULL or empty. Returns false if the node has no such file. */
+bool state_file_find_path(char path[static PATH_MAX], const char *named, const char *snapshot);
 
 /* Checks a path that the operator has named, because state_file_open() overwrites or removes what it cannot use. Returns 0 if there is no file
  * or a file of votes, -EEXIST if there is something else, or another -errno if that cannot be found out.

@@ -77,6 +77,12 @@ static void exclude(struct cluster *cluster, const char *message)
 	cluster_end_process(cluster, CLUSTER_END_EXCLUDED);
 }
 
+static void exclude_for_good(struct cluster *cluster)
+{
+	exclude(cluster, "this node was removed from the cluster by the operator, and stops");
+	cluster_retire(cluster);
+}
+
 static void hear_notes(struct cluster *cluster, const struct gossip_action *action)
 {
 	const struct member *member = membership_find(cluster_members(cluster), action->id);
@@ -124,8 +130,11 @@ static void act(struct cluster *cluster, const struct gossip_action *action)
 	case GOSSIP_MAP_CHANGED:
 		break;
 	case GOSSIP_SELF_REMOVED:
-		exclude(cluster, "this node was removed from the cluster and stops: start it again "
-				 "to join as a new, empty node");
+		if (action->is_ordered)
+			exclude_for_good(cluster);
+		else
+			exclude(cluster, "this node was removed from the cluster and stops: start "
+					 "it again to join as a new, empty node");
 		return;
 	case GOSSIP_ID_CONFLICT:
 		exclude(cluster, "another running node has the same node.name, so this node stops: "
@@ -242,6 +251,11 @@ bool cluster_take_state(struct cluster *cluster, const uint8_t *bytes, size_t si
 	dispatch_of(cluster)->is_answer_wanted = false;
 	cluster_run(cluster,
 		    &(struct gossip_event){ .kind = GOSSIP_STATE, .bytes = bytes, .size = size });
+	if (retirement_is_found(cluster)) {
+		exclude(cluster, "this host has left the cluster, or the operator has removed it, "
+				 "so this node stops");
+		cluster_retire(cluster);
+	}
 	first_table_follow_state(cluster);
 	old_state_follow_state(cluster);
 	*extent = dispatch_of(cluster)->answer;
@@ -258,6 +272,8 @@ static void heed_refusal(struct cluster *cluster, const struct node_address *to,
 		cluster_met_stranger(cluster, to);
 	else if (close->refusal == BUS_REFUSED_NAME && gossip_is_joined(cluster_gossip(cluster)))
 		old_state_note_name_refused(cluster);
+	else if (close->refusal == BUS_REFUSED_RETIRED && old_state_believes(cluster, &close->peer))
+		exclude_for_good(cluster);
 	else if (close->refusal == BUS_REFUSED_GONE && old_state_believes(cluster, &close->peer))
 		exclude(cluster, "this node was removed from the cluster, or a newer process has "
 				 "taken its node.name, so this process stops: if no other one "

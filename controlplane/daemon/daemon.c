@@ -11,6 +11,7 @@
 #include "controlplane/daemon/host/memory_plan.h"
 #include "controlplane/daemon/modules.h"
 #include "controlplane/daemon/process/node_stop.h"
+#include "controlplane/daemon/retired_note.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/snapshot/snapshot_found.h"
 
@@ -198,6 +199,8 @@ static enum exit_code run(struct daemon *daemon)
 		return EXIT_STOPPED;
 	if (prepare(daemon) > 0)
 		return EXIT_CANNOT_START;
+	if (retired_note_keeps_out(daemon->options, daemon->log))
+		return EXIT_EXCLUDED;
 	started = start_modules(daemon);
 	if (started == MODULE_COUNT) {
 		daemon->has_all_modules = true;

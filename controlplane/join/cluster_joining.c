@@ -17,6 +17,7 @@
 #include "controlplane/join/greeting.h"
 #include "controlplane/join/join_policy.h"
 #include "controlplane/join/join_state.h"
+#include "controlplane/join/retirement.h"
 #include "controlplane/membership/gossip_message.h"
 #include "controlplane/membership/node_record.h"
 #include "controlplane/recovery/contract.h"
@@ -472,6 +473,7 @@ void cluster_start(struct cluster *cluster)
 		start_founding(cluster);
 		return;
 	}
+	retirement_announce_past(cluster);
 	memcpy(join->seeds, config->seeds, config->seed_count * sizeof(config->seeds[0]));
 	join->seed_count = config->seed_count;
 	join->lacks_seeds = config->lacks_seeds;

@@ -17,6 +17,7 @@
 #include "controlplane/join/old_state.h"
 #include "controlplane/join/orders.h"
 #include "controlplane/join/removal.h"
+#include "controlplane/join/retirement.h"
 #include "controlplane/join/seed_lookup.h"
 #include "controlplane/join/seeds.h"
 

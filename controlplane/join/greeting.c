@@ -32,6 +32,7 @@ void cluster_introduce(const struct cluster *cluster, struct bus_peer *self)
 		.may_found = config->may_found && join_policy_may_found(&join->policy) &&
 			     cluster_is_in(cluster, CLUSTER_JOINING),
 		.brings_items = cluster_brings_items(cluster),
+		.knows_retirement = true,
 		.remembered = !gossip_is_joined(cluster_gossip(cluster)) || join->is_resumed
 				      ? join->remembered
 				      : 0,

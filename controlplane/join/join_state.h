@@ -128,6 +128,8 @@ struct join {
 	struct cluster_leaving leaving;
 	bool is_claiming; /* See cluster_set_claiming(). */
 	struct cluster_orders orders;
+	/* A member's state has shown that this process runs on a retired host: see retirement.h. */
+	bool is_found_retired;
 };
 
 static inline struct join *join_of(const struct cluster *cluster)

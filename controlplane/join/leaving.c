@@ -245,7 +245,7 @@ static bool awaits_saves(const struct cluster *cluster)
 
 static void try_to_leave(struct cluster *cluster)
 {
-	bool is_vote_settled;
+	bool is_vote_settled, may_end;
 
 	if (!is_drained(cluster) || cluster_intent(cluster)->is_keeping || awaits_saves(cluster)) {
 		join_of(cluster)->leaving.drained_ms = 0;
@@ -254,7 +254,14 @@ static void try_to_leave(struct cluster *cluster)
 	if (would_be_missed(cluster))
 		return;
 	is_vote_settled = cluster_settle_vote(cluster);
-	if (!have_clients_gone(cluster) || !is_vote_settled)
+	may_end = have_clients_gone(cluster) && is_vote_settled;
+	/* The leave cannot be cancelled any more, and nobody needs this node. The host is retired
+	 * before the table drops the order, so after a crash at any moment one of the two holds.
+	 */
+	if (!cluster_self(cluster)->is_returning &&
+	    (may_end || (is_vote_settled && cluster_intent(cluster)->turns_away)))
+		cluster_retire(cluster);
+	if (!may_end)
 		return;
 	/* The table must know that the order is carried out, or the node would leave again at its next start. */
 	if (!cluster_intent(cluster)->is_stopping && cluster_is_leave_ordered(cluster))
@@ -583,10 +590,11 @@ static int stay(struct cluster *cluster, char *error)
 		return refuse(error, -EPERM,
 			      "this node is stopping, and that cannot be cancelled: start it again "
 			      "when it has ended");
-	if (cluster_intent(cluster)->turns_away)
+	if (cluster_intent(cluster)->turns_away || cluster_intent(cluster)->is_retired)
 		return refuse(error, -EPERM,
 			      "too late: this node has given everything away and sends its clients "
-			      "to other nodes; start it again when it has ended");
+			      "to other nodes; when it has ended, its log says how to let it in "
+			      "again");
 	cluster_change_intent(cluster)->gives_up_vote = false;
 	cluster_move(cluster, CLUSTER_MEMBER);
 	log_info(cluster_log(cluster), "cluster", "stays in the cluster: leaving was cancelled");

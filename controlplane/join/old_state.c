@@ -14,6 +14,7 @@
 #include "controlplane/join/cluster_joining.h"
 #include "controlplane/join/join_policy.h"
 #include "controlplane/join/join_state.h"
+#include "controlplane/join/retirement.h"
 #include "controlplane/membership/gossip_message.h"
 #include "controlplane/membership/node_record.h"
 #include "controlplane/membership/partition_entry.h"
@@ -91,14 +92,18 @@ void old_state_tick(struct cluster *cluster)
 			 (struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
 }
 
-static bool admits_record(void *context, const struct node *node)
+static bool is_record_of_namesake(struct cluster *cluster, const struct node *node)
 {
-	struct cluster *cluster = context;
 	const struct member *member = membership_find(cluster_members(cluster), node->id);
 
-	return !member || node->generation <= member->node.generation ||
-	       !old_state_is_namesake(cluster, (struct node_instance){ node->id, node->generation },
-				      &node->control);
+	return member && node->generation > member->node.generation &&
+	       old_state_is_namesake(cluster, (struct node_instance){ node->id, node->generation },
+				     &node->control);
+}
+
+static bool admits_record(void *context, const struct node *node)
+{
+	return !is_record_of_namesake(context, node) && retirement_admits_record(context, node);
 }
 
 /* Whether a state from an unknown process has the record of a namesake.
@@ -117,7 +122,7 @@ static bool comes_with_namesakes(struct cluster *cluster, const struct gossip_st
 	for (uint32_t i = 0; i < state->record_count; i++) {
 		if (node_record_decode(&node, state->records[i].bytes, state->records[i].size) ==
 			    0 &&
-		    !admits_record(cluster, &node))
+		    is_record_of_namesake(cluster, &node))
 			return true;
 	}
 	return false;
@@ -417,7 +422,7 @@ static bool admits_state(void *context, const struct gossip_state *state)
 	struct cluster *cluster = context;
 	struct node_instance *fork;
 
-	if (comes_with_namesakes(cluster, state))
+	if (comes_with_namesakes(cluster, state) || !retirement_admits_state(cluster, state))
 		return false;
 	if (!admits_table(cluster, state)) {
 		note_fork(cluster, state);

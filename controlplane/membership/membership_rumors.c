@@ -121,17 +121,23 @@ static void declare_removed(struct membership *membership, uint64_t now_ms, uint
 	membership_spread(actions, MEMBERSHIP_SPREAD_RUMOR, index);
 }
 
-void membership_remove(struct membership *membership, uint64_t now_ms, uint64_t id,
-		       struct membership_actions *actions)
+void membership_remove(struct membership *membership, uint64_t now_ms,
+		       const struct membership_event *event, struct membership_actions *actions)
 {
-	struct membership_rumor rumor = { .id = id, .kind = RUMOR_REMOVED };
+	struct membership_rumor rumor = { .id = event->target,
+					  .kind = RUMOR_REMOVED,
+					  .is_ordered = event->is_ordered };
 	uint32_t index;
-	const struct member *member = member_table_find(&membership->table, id, &index);
+	const struct member *member = member_table_find(&membership->table, event->target, &index);
 
-	if (!member || index == MEMBERSHIP_SELF)
+	if (!member || index == MEMBERSHIP_SELF || member_state(member) < MEMBER_DEAD)
 		return;
-	if (member_state(member) != MEMBER_DEAD && member_state(member) != MEMBER_LEFT)
+	if (member_state(member) == MEMBER_REMOVED) {
+		rumor = member->rumor;
+		rumor.is_ordered = event->is_ordered;
+		membership_take_rumor(membership, now_ms, &rumor, actions);
 		return;
+	}
 	rumor.generation = member->node.generation;
 	rumor.incarnation = member->node.incarnation;
 	rumor.from_count = 1;
@@ -158,12 +164,16 @@ static void rumor_on_stranger(struct membership *membership, uint64_t now_ms,
 	membership_spread(actions, MEMBERSHIP_SPREAD_RUMOR, index);
 }
 
+/* Of two tombstones for one generation, the operator's counts. Members of release 0.7.0 pass it on without that mark. */
 static bool tombstone_is_newer(const struct member *member, const struct membership_rumor *rumor)
 {
 	if (rumor->generation < member->node.generation)
 		return false;
-	return member_state(member) != MEMBER_REMOVED ||
-	       rumor->generation > member->rumor.generation;
+	if (member_state(member) != MEMBER_REMOVED)
+		return true;
+	if (rumor->generation == member->rumor.generation)
+		return rumor->is_ordered && !member->rumor.is_ordered;
+	return rumor->generation > member->rumor.generation;
 }
 
 /* ---- rumors of others, and this node's ---- */

@@ -72,7 +72,9 @@ void membership_rumor_on_self(struct membership *membership, uint64_t now_ms,
 		return; /* on an earlier life */
 	if (rumor->kind == RUMOR_REMOVED && membership->is_joined) {
 		if (!membership->is_removed)
-			membership_actions_add(actions, MEMBERSHIP_SELF_REMOVED);
+			membership_actions_add(actions, rumor->is_ordered
+								? MEMBERSHIP_SELF_RETIRED
+								: MEMBERSHIP_SELF_REMOVED);
 		membership->is_removed = true;
 	} else if (rumor->kind == RUMOR_REMOVED || rumor->generation > self->generation) {
 		outbid(membership, now_ms, rumor->generation, actions);

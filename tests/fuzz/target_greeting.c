@@ -46,7 +46,7 @@ static void check_answer(const uint8_t *data, size_t size)
 
 	if (bus_answer_decode(&answer, data, size) != 0)
 		return;
-	FUZZ_CHECK(answer.refusal <= BUS_REFUSED_DATA && bus_refusal_name(answer.refusal));
+	FUZZ_CHECK(answer.refusal <= BUS_REFUSED_LAST && bus_refusal_name(answer.refusal));
 	FUZZ_CHECK(memchr(answer.detail, '\0', sizeof(answer.detail)) != NULL);
 	for (const char *c = answer.detail; *c; c++)
 		FUZZ_CHECK((unsigned char)*c >= ' ' && *c != 127);
@@ -100,7 +100,7 @@ static size_t write_answer(uint8_t *bytes, unsigned *seed)
 	struct bus_answer answer = { .peer = make_peer(seed) };
 	uint32_t size = fuzz_below(seed, fuzz_below(seed, 2) ? 20 : BUS_DETAIL_SIZE);
 
-	answer.refusal = (enum bus_refusal)fuzz_below(seed, BUS_REFUSED_DATA + 3);
+	answer.refusal = (enum bus_refusal)fuzz_below(seed, BUS_REFUSED_LAST + 3);
 	for (uint32_t i = 0; i < size; i++)
 		answer.detail[i] = (char)(1 + fuzz_below(seed, 255));
 	return bus_answer_encode(&answer, bytes);

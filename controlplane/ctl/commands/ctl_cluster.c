@@ -680,12 +680,15 @@ const struct command commands_cluster[] = {
 	{ "cluster leave", "[--no-wait | --cancel]",
 	  "let this node hand over its partitions and end",
 	  "The command waits until the node has ended, unless --no-wait is given. --cancel lets "
-	  "the node stay.\n",
+	  "the node stay.\n"
+	  "Afterwards the host is retired: it stays out when it starts again, and its log names the "
+	  "file to delete to let it in.\n",
 	  run_leave, COMMAND_CHANGES_NODE },
 	{ "cluster remove", "NODE [--is-off]", "forget a dead node",
 	  "The node must be dead and own no partitions. If it was only cut off, it ends when it "
-	  "reaches the cluster again;\n"
-	  "after a restart it can join again.\n"
+	  "reaches the cluster again.\n"
+	  "Its host is retired: it stays out when it starts again, and its log names the file to "
+	  "delete to let it in.\n"
 	  "--is-off confirms that its process does not run and will never run again. Then the node "
 	  "may own partitions, whose\n"
 	  "data is lost, and no majority is needed. Check its machine first: if the process still "

@@ -101,7 +101,7 @@ static void test_what_a_later_release_adds_is_skipped(void)
 static void test_a_refusal_of_a_later_release_is_another(void)
 {
 	struct bus_answer answer = { .peer = peer_of("later"),
-				     .refusal = (enum bus_refusal)(BUS_REFUSED_DATA + 1) };
+				     .refusal = (enum bus_refusal)(BUS_REFUSED_LAST + 1) };
 	uint8_t bytes[BUS_GREETING_SIZE_MAX];
 	struct bus_answer back;
 
