@@ -10,7 +10,10 @@
 bool item_page_open(struct item_page *page, const json_t *json)
 {
 	*page = (struct item_page){ .records_size = json_integer_at(json, "records_size") };
-	page->bytes = json_bytes_get(json, "packed", &page->size);
+	/* While nobody serves a partition, its page has no bytes, and only asks the caller to wait. */
+	page->bytes = json_integer_at(json, "retry_after_ms") > 0
+			      ? calloc(1, 1)
+			      : json_bytes_get(json, "packed", &page->size);
 	return page->bytes && page->records_size <= page->size;
 }
 
