@@ -112,6 +112,26 @@ test_a_cache_that_was_removed_while_off_stays_out_after_a_restart_of_all() {
 	remove_while_off --is-off
 }
 
+# They would be a majority of the earlier voters.
+test_two_voters_that_were_given_up_stay_out() {
+	local node
+	production_form
+	node_kill b
+	node_kill c
+	wait_until 30 sees_states a "a=alive b=dead c=dead "
+	for node in b c; do
+		ctl a cluster remove $node --is-off >"$WORK/output" 2>&1
+	done
+	wait_until 60 sees_all_served a
+	for node in b c; do
+		production_launch $node --set node.name=$node
+	done
+	expect_to_end_retired b
+	expect_to_end_retired c
+	expect_equal "states" "$(states_at a)" "a=alive b=removed c=removed "
+	! logged a 'another history' || fail "a reports a fork"
+}
+
 test_a_removed_host_stays_out_but_a_new_machine_takes_its_name() {
 	form_four
 	node_stop d
