@@ -382,6 +382,19 @@ static void a_host_that_was_removed_while_off_stays_out(void)
 	end();
 }
 
+/* Otherwise a member that has missed how b was let in would retire it again by the old removal. */
+static void a_process_announces_its_last_admission(void)
+{
+	uint64_t admitted;
+
+	begin();
+	admitted = cluster_self(b.cluster)->generation;
+	switch_off(&b);
+	boot(&b);
+	CU_ASSERT_EQUAL(cluster_self(b.cluster)->past.generation, admitted);
+	end();
+}
+
 /* Each of those starts saves files with a generation that is later than the removal. */
 static void starts_out_of_reach_do_not_undo_a_removal(void)
 {
@@ -453,6 +466,7 @@ int main(void)
 		UNIT_TEST(a_stop_after_a_cancelled_leave_retires_nobody),
 		UNIT_TEST(a_bare_goodbye_retires_nobody),
 		UNIT_TEST(a_host_that_was_removed_while_off_stays_out),
+		UNIT_TEST(a_process_announces_its_last_admission),
 		UNIT_TEST(starts_out_of_reach_do_not_undo_a_removal),
 		UNIT_TEST(no_member_joins_through_a_retired_host),
 		UNIT_TEST(a_host_that_was_removed_while_cut_off_takes_a_note),
