@@ -136,6 +136,7 @@ static enum ctl_exit restore_through(const char *filter, const char *folder)
 	char line[128], path[32];
 	enum ctl_exit code;
 
+	CU_ASSERT_PTR_NOT_NULL_FATAL(nowhere);
 	while (strcmp(command->name, "restore") != 0)
 		command++;
 	snprintf(line, sizeof(line), "%s 2>/dev/null </dev/fd/%d", filter, fileno(file));
