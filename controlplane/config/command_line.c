@@ -73,7 +73,7 @@ void command_line_print_help(FILE *out)
 	      "  0  stopped, or has left its cluster\n"
 	      "  1  could not start, stop in time, or save its last snapshot\n"
 	      "  2  wrong usage or configuration\n"
-	      "  3  the cluster has removed this node\n",
+	      "  3  the cluster has removed this node, or its host is retired\n",
 	      out);
 }
 

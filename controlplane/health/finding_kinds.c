@@ -99,8 +99,8 @@ static const struct finding_kind {
 	{ "handover_too_short", "varies",
 	  "A member's stop needs longer than `cluster.handover_ms`. That is a problem if it would "
 	  "surely lose items, and otherwise a notice.",
-	  "Run `godwitctl cluster leave` there, and start it with a larger value. With replicas, "
-	  "`cluster.away_ms` helps too." },
+	  "Run `godwitctl cluster leave` there, delete the file that its log names, and start it "
+	  "with a larger value. With replicas, `cluster.away_ms` helps too." },
 	{ "hot_key", "advice", "One key gives a worker more than its share of the load.",
 	  "Cache its value in the clients, or store it under several keys." },
 	{ "hot_tag", "advice", "The keys of one hash tag cause much of a node's load.",
@@ -256,15 +256,11 @@ static const struct finding_kind {
 	  "--is-off` gives it and its data up." },
 	{ "voters_changing", "problem", "The cluster is admitting a node, or choosing its voters.",
 	  "Wait a few seconds before you stop a node." },
-	{ "votes_file_missing", "advice",
-	  "A member without a snapshot could not create or lock its `cluster.votes_file`, and "
-	  "keeps its votes in memory.",
-	  "Give it a writable path of its own, and start it again." },
 	{ "votes_unsaved", "problem",
 	  "A member could not write its votes to the disk. While the disks of most voters hang, "
 	  "moves and failovers wait.",
-	  "Repair the disk of its `cluster.votes_file` or `storage.snapshot`. If the finding "
-	  "stays for a minute, start it again." },
+	  "Give its `cluster.votes_file` or `storage.snapshot` a writable path of its own, or "
+	  "repair that disk. If the finding stays for a minute, start it again." },
 	{ "worker_stalled", "problem", "A worker answers no requests.",
 	  "Move other programs off its CPU, or restart the node." },
 };

@@ -353,6 +353,18 @@ test_a_second_network_is_rendered() {
 	expect_equal "requests equal limits" "$(rendered StatefulSet 'container["resources"]["requests"] == container["resources"]["limits"]')" True
 }
 
+# `kubectl drain` refuses a pod with an emptyDir, so only a pod without a volume has one.
+test_each_pod_has_a_disk_for_the_copy_of_a_pipe() {
+	local places='[v["value"] for v in container["env"] if v["name"] == "TMPDIR"], [v["name"] for v in pod["spec"]["volumes"] if "emptyDir" in v]'
+	render >"$WORK/rendered"
+	expect_equal "with a volume" "$(rendered StatefulSet "$places")" "(['/data'], [])"
+	render --set persistence.enabled=false >"$WORK/rendered"
+	expect_equal "without a volume" "$(rendered StatefulSet "$places")" "([], ['godwit-temporary'])"
+	expect_match "its mount" "$(rendered StatefulSet 'container["volumeMounts"]')" "'godwit-temporary', 'mountPath': '/var/tmp'"
+	render --set 'persistence.enabled=false,extraVolumeMounts[0].name=own,extraVolumeMounts[0].mountPath=/var/tmp' >"$WORK/rendered"
+	expect_equal "with the user's mount" "$(rendered StatefulSet "$places")" "([], [])"
+}
+
 test_the_workflows_pass_actionlint() {
 	actionlint "$TOP"/.github/workflows/*.yml >"$WORK/output" 2>&1 || fail "actionlint fails"
 }

@@ -133,7 +133,6 @@ test_a_backup_is_restored_beside_the_live_release() {
 
 	volumes_create "$NAMESPACE-restored" 1
 	helm install godwit-restored "$CHART" --set image.repository=localhost/godwit --wait >/dev/null
-	kubectl exec -i godwit-restored-0 -- godwitctl restore - --prepare <"$WORK/items.backup" >>"$WORK/backup.log" 2>&1
 	kubectl exec -i godwit-restored-0 -- godwitctl restore - <"$WORK/items.backup" >>"$WORK/backup.log" 2>&1
 	seq -f 'get key%g' 1000 | redis-cli -h "godwit-restored.$NAMESPACE.svc" | cmp - <(seq -f value%g 1000) || fail "the restored items differ"
 	cmp --bytes 900000 <(redis-cli -h "godwit-restored.$NAMESPACE.svc" get large) "$WORK/large" || fail "the large item differs"

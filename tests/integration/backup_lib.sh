@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # SPDX-License-Identifier: BSD-3-Clause
-# These functions start single nodes, and hold a backup or a restore halfway by its pipe, so that a case can break something meanwhile. They need cluster_lib.sh.
+# These functions start single nodes, and hold a backup or a restore halfway, so that a case can break something meanwhile. They need cluster_lib.sh.
 
 # single NUMBER [ARGUMENT...]: starts a node without a cluster at 127.0.0.NUMBER.
 single() {
@@ -45,9 +45,18 @@ hold_backup() {
 	wait_until 20 test -e "$WORK/is-held"
 }
 
-# hold_restore COMMAND...: the backup comes from $WORK/backup. Unless SPOOL names a temporary folder, its items are stored as they come.
+# hold_restore COMMAND...: holds it while it stores the items of $WORK/backup.
 hold_restore() {
-	(held_pipe <"$WORK/backup" | TMPDIR=${SPOOL:-$WORK/none} "$@" restore -) >"$WORK/held.log" 2>&1 &
+	local library=$BUILD/tests/shapes/held_copy.so
+	build_target "${library#"$TOP"/}"
+	HELD_FILE=$WORK/is-held LD_PRELOAD="${LD_PRELOAD:-} $library" "$@" restore - < <(cat "$WORK/backup") >"$WORK/held.log" 2>&1 &
+	HELD=$!
+	wait_until 20 test -e "$WORK/is-held"
+}
+
+# hold_verification COMMAND...: holds a restore of $WORK/backup before it checks the room.
+hold_verification() {
+	(held_pipe <"$WORK/backup" | "$@" restore -) >"$WORK/held.log" 2>&1 &
 	HELD=$!
 	wait_until 20 test -e "$WORK/is-held"
 }

@@ -484,8 +484,8 @@ void first_config_print_removal_steps(const struct first_config *config, const c
 			config->host_count);
 	fputs("This changes only these files. If the host is still a member, run godwitctl\n"
 	      "cluster leave at its address, or godwitctl cluster remove NAME if it is dead.\n"
-	      "Disable its service and delete the keys in its /etc/godwit, or it joins again at\n"
-	      "its next start. Then read godwitctl.env again.\n",
+	      "Disable its service and delete the keys in its /etc/godwit. Then read\n"
+	      "godwitctl.env again.\n",
 	      out);
 	print_other_nodes(
 		&config->options,

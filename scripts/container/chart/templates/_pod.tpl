@@ -24,6 +24,16 @@
 {{- $annotations := merge dict (.Values.podAnnotations | default dict) (.Values.commonAnnotations | default dict) -}}
 {{- $hasZones := eq (toString .Values.failureDomain) "zone" -}}
 
+{{- /* godwitctl copies a backup from a pipe to a disk, so that it can verify it first. Only a pod
+       without a volume gets an emptyDir for that, because `kubectl drain` refuses such pods by default. */ -}}
+{{- $needsTemporary := true -}}
+{{- range .Values.extraVolumeMounts }}{{ if eq (clean .mountPath) "/var/tmp" }}{{ $needsTemporary = false }}{{ end }}{{ end -}}
+{{- range .Values.extraEnv }}{{ if eq .name "TMPDIR" }}{{ $needsTemporary = false }}{{ end }}{{ end -}}
+{{- $hasEmptyDir := and $needsTemporary (not .Values.persistence.enabled) -}}
+{{- if $hasEmptyDir -}}
+  {{- $_ := merge $annotations (dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "godwit-temporary") -}}
+{{- end -}}
+
 {{- if ne $network.kind "none" -}}
   {{- $_ := set $annotations "k8s.v1.cni.cncf.io/networks" (printf "%s@net1" $network.attachment) -}}
   {{- /* Kubernetes gives added capabilities only to root. */ -}}
@@ -130,6 +140,9 @@ spec:
         # These are for godwitctl in `kubectl exec`.
         - {name: GODWIT_TOKEN_FILE, value: /secrets/admin.secret}
         - {name: GODWIT_SERVER, value: $(POD_IP)}
+        {{- if and $needsTemporary .Values.persistence.enabled }}
+        - {name: TMPDIR, value: /data}
+        {{- end }}
         {{- if .Values.tls.publicAuthority }}
         - {name: GODWIT_ADMIN, value: "https://{{ .Values.tls.serverName }}:7780"}
         {{- else if .Values.tls.enabled }}
@@ -182,6 +195,9 @@ spec:
         {{- if .Values.persistence.enabled }}
         - {name: data, mountPath: /data}
         {{- end }}
+        {{- if $hasEmptyDir }}
+        - {name: godwit-temporary, mountPath: /var/tmp}
+        {{- end }}
         {{- with .Values.extraVolumeMounts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -210,6 +226,9 @@ spec:
       secret:
         secretName: {{ include "godwit.tlsSecret" . | quote }}
         defaultMode: 288
+    {{- end }}
+    {{- if $hasEmptyDir }}
+    - {name: godwit-temporary, emptyDir: {}}
     {{- end }}
     {{- with .Values.extraVolumes }}
     {{- toYaml . | nindent 4 }}
