@@ -17,7 +17,7 @@ storage:
   partitions: auto
   mode: store # a full node answers NO_SPACE; cache: it evicts
   huge_pages: auto
-  snapshot: none # a file: items survive a restart
+  snapshot: auto # a store saves to ./snapshot, or in the service's directory; or a file; none: memory only
 
 admin:
   listen: 127.0.0.1:7780

@@ -48,6 +48,10 @@ struct cluster_config {
 	bool is_fence_set;    /* The operator has set cluster.fence_ms. */
 	uint32_t failover_ms; /* 0 stands for the default. */
 	uint32_t probe_ms;
+	/* A store without a number in cluster.copies creates a cluster with so many copies, and asks
+	 * any cluster for the number that it has. 0: the node asks for 'self.backups', whatever happens.
+	 */
+	uint32_t default_copies;
 	uint32_t copies_min;       /* cluster.copies_min */
 	bool acknowledges_locally; /* writes do not wait for backups */
 	bool takes_proof;          /* cluster.proof */

@@ -54,6 +54,9 @@ size_t option_value_size(enum option_type type);
  */
 int option_value_parse(const struct option *option, const char *text, void *value);
 
+/* Whether 'text' says `auto`, or stands for a default that does. */
+bool option_value_is_auto(const struct option *option, const char *text);
+
 /* Whether the kernel lets a network interface have this name. */
 bool option_value_is_interface(const char *name);
 

@@ -41,6 +41,38 @@ static uint32_t resolve_name(struct options *options, const char *host_name, FIL
 	return 0;
 }
 
+/* Returns whether the path fits into the option. */
+static bool put_snapshot_into(struct options *options, const char *directory, size_t length)
+{
+	while (length > 0 && directory[length - 1] == '/')
+		length--;
+	return snprintf(options->storage_snapshot, OPTION_TEXT_SIZE, "%.*s/snapshot", (int)length,
+			directory) < (int)OPTION_TEXT_SIZE;
+}
+
+/* The file's name is fixed, so that a new container, which has another host name, finds it. The
+ * whole path lets the log and the messages say where the items are.
+ */
+static uint32_t resolve_snapshot(struct options *options, const struct machine *machine,
+				 FILE *errors)
+{
+	const char *state = machine->state_directories ?: "", *working = machine->working_directory;
+	const size_t state_length = strcspn(state, ":");
+
+	if (!options_save_by_default(options))
+		return 0;
+	if (state_length == 0) {
+		if (!working || !put_snapshot_into(options, working, strlen(working)))
+			put_snapshot_into(options, ".", 1);
+		return 0;
+	}
+	if (put_snapshot_into(options, state, state_length))
+		return 0;
+	options_mistake(options, errors, "storage.snapshot",
+			"the path in $STATE_DIRECTORY is too long: name a file, or set none");
+	return give_up(options, "storage.snapshot");
+}
+
 static uint32_t resolve_device(struct options *options, FILE *errors)
 {
 	const char *key = "data.port.device";
@@ -505,6 +537,7 @@ uint32_t options_resolve_on(struct options *options, const struct machine *machi
 {
 	uint32_t missing = resolve_name(options, machine->host_name, errors);
 
+	missing += resolve_snapshot(options, machine, errors);
 	missing += resolve_device(options, errors);
 	follow_join(options, machine);
 	missing += resolve_address(options, machine, errors);
@@ -516,8 +549,10 @@ uint32_t options_resolve_on(struct options *options, const struct machine *machi
 
 uint32_t options_resolve(struct options *options, FILE *errors)
 {
-	char host_name[HOST_NAME_MAX + 1] = "";
+	char host_name[HOST_NAME_MAX + 1] = "", directory[OPTION_TEXT_SIZE];
 	struct machine machine = { .host_name = host_name,
+				   .state_directories = getenv("STATE_DIRECTORY"),
+				   .working_directory = getcwd(directory, sizeof(directory)),
 				   .ipv6_source = ask_for_ipv6_source,
 				   .is_transient = is_transient,
 				   .look_up = look_up_in_time,

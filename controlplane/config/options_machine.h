@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Values that name something of this machine: its host name, an interface's address, a device. */
+/* Values that name something of this machine: its host name, a directory, an interface's address, a device. */
 #ifndef CONTROLPLANE_CONFIG_OPTIONS_MACHINE_H
 #define CONTROLPLANE_CONFIG_OPTIONS_MACHINE_H
 
@@ -11,6 +11,9 @@
 /* What the values are looked up in. */
 struct machine {
 	const char *host_name;
+	/* $STATE_DIRECTORY, in which systemd separates several paths by colons. NULL: it is not set. */
+	const char *state_directories;
+	const char *working_directory; /* NULL: it is not known */
 	const struct ifaddrs *interfaces;
 	FILE *routes;      /* in the format of /proc/net/route; NULL = there are none */
 	FILE *ipv6_routes; /* likewise, /proc/net/ipv6_route */
@@ -24,9 +27,10 @@ struct machine {
 	struct node_address (*source_for)(const struct node_address *peer);
 };
 
-/* Replaces `node.name: auto`, `data.port.device: env:NAME`, and a data.address that is `auto`, an
- * interface, or has no prefix. Call it before options_check(). Returns the number of values that
- * the machine does not have; each is one line on 'errors' that says what to do.
+/* Replaces `node.name: auto`, `storage.snapshot: auto`, `data.port.device: env:NAME`, and a
+ * data.address that is `auto`, an interface, or has no prefix. Call it before options_check().
+ * Returns the number of values that the machine does not have; each is one line on 'errors' that
+ * says what to do.
  */
 uint32_t options_resolve_on(struct options *options, const struct machine *machine, FILE *errors);
 

@@ -14,6 +14,7 @@
 #include "controlplane/daemon/host/config_check.h"
 #include "controlplane/daemon/host/service_check.h"
 #include "controlplane/daemon/process/signals.h"
+#include "controlplane/daemon/saved_name.h"
 #include "controlplane/health/finding_kinds.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/util/log.h"
@@ -121,10 +122,13 @@ static enum exit_code act(struct process *process)
 {
 	int result;
 
+	if (process->line.action != COMMAND_LINE_RUN)
+		service_assume_state_directory(process->line.config);
 	process->line.environment = environ;
 	result = command_line_options(&process->line, &process->options, stderr);
 	if (result != 0)
 		return result == -ENODEV ? EXIT_CANNOT_START : EXIT_USAGE;
+	saved_name_take(&process->options);
 	switch (process->line.action) {
 	case COMMAND_LINE_CHECK_CONFIG:
 		return check_config(process->line.config, &process->options);

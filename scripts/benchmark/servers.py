@@ -25,9 +25,9 @@ def reflector(path: pathlib.Path, cpu: int) -> Server:
 
 
 def godwitd(folder: pathlib.Path, build: pathlib.Path, options: Mapping[str, object], inside: Sequence[str] = ()) -> Server:
-    """'inside' is the command that runs it elsewhere."""
-    argv = [*inside, str(build / "godwitd"), "--set", "admin.listen=off"]
-    for name, value in options.items():
+    """'inside' is the command that runs it elsewhere. The node saves nothing and keeps one copy, unless 'options' say otherwise."""
+    argv = [*inside, str(build / "godwitd")]
+    for name, value in {"admin.listen": "off", "storage.snapshot": "none", "cluster.copies": 1, **options}.items():
         argv += ["--set", f"{name}={value}"]
     return Server(folder / "godwitd.log", argv, lambda log: " ready " in log)
 

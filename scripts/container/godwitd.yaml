@@ -1,4 +1,5 @@
 # The defaults of Godwit's image. Variables such as GODWITD_STORAGE_MODE and arguments such as --set storage.mode=cache override them.
+# A store saves its items in the volume /data.
 # Whoever reaches the container's ports can read and write everything: see /usr/share/doc/godwit/containers.md.
 node:
   name: auto # the container's host name

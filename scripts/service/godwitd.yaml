@@ -11,5 +11,5 @@ data:
 
 storage:
   memory: 1G
-  mode: store # cache: a full node evicts what was not read recently. For a cache, also remove the next line
+  mode: store # cache: a full node evicts what was not read recently
   snapshot: /var/lib/godwit/snapshot # saved every 5 minutes and at a stop, loaded at the start; none: memory only

@@ -25,6 +25,10 @@
 #define NAMESAKES_MAX 1000u
 #define ACL_NAME "system.posix_acl_access"
 #define ACL_SIZE_MAX 4096u
+/* Whoever reads of a directory that cannot be used may not know that a store saves by default. */
+#define FOLDER_ADVICE                                                                              \
+	". The node saves its items there, so a container needs a volume. Or set "                 \
+	"storage.snapshot to another file, or to none to save nothing"
 
 struct snapshot_file {
 	char given[PATH_MAX];
@@ -144,14 +148,34 @@ static int check_folder(const char *path, char *problem)
 	return 0;
 }
 
-int snapshot_file_check(const char *path, char *problem)
+/* 'advice' is added to the problem of a directory. */
+static int check_place(char resolved[PATH_MAX], const char *path, const char *advice, char *problem)
 {
-	char resolved[PATH_MAX];
 	int result = resolve(resolved, path, problem);
 
 	if (result == 0)
 		result = check_target(resolved, problem);
-	return result == 0 ? check_folder(resolved, problem) : result;
+	if (result != 0)
+		return result;
+	result = check_folder(resolved, problem);
+	if (result != 0)
+		snprintf(problem + strlen(problem), SNAPSHOT_FILE_PROBLEM_SIZE - strlen(problem),
+			 "%s", advice);
+	return result;
+}
+
+int snapshot_file_check(const char *path, char *problem)
+{
+	char resolved[PATH_MAX];
+
+	return check_place(resolved, path, FOLDER_ADVICE, problem);
+}
+
+int snapshot_file_check_other(const char *path, char *problem)
+{
+	char resolved[PATH_MAX];
+
+	return check_place(resolved, path, "", problem);
 }
 
 /* ---- whose file it is ---- */
@@ -407,7 +431,10 @@ static int claim(struct snapshot_file *file, char *problem)
 
 	if (result == -EWOULDBLOCK)
 		return tell(problem, -EADDRINUSE,
-			    "another running node uses this path: give each node its own");
+			    "another running node uses %.160s: start each node in a directory of "
+			    "its own, or set storage.snapshot to another file, or to none to save "
+			    "nothing",
+			    file->path);
 	if (result == 0 || result == -ENOSPC || result == -EDQUOT)
 		return 0;
 	return tell(problem, result, "cannot create %.100s: %s%s", file->temporary,
@@ -424,11 +451,7 @@ int snapshot_file_open(struct snapshot_file **result, const char *path, char *pr
 	if (!file)
 		return tell(problem, -ENOMEM, "out of memory");
 	file->fd = -1;
-	error = resolve(file->path, path, problem);
-	if (error == 0)
-		error = check_target(file->path, problem);
-	if (error == 0)
-		error = check_folder(file->path, problem);
+	error = check_place(file->path, path, FOLDER_ADVICE, problem);
 	snprintf(file->given, sizeof(file->given), "%s", path);
 	name_temporary(file);
 	if (error == 0)
@@ -616,8 +639,11 @@ int snapshot_file_commit(struct snapshot_file *file, struct snapshot_head *head,
 	snapshot_file_adopt(file, file->fd, file->id);
 	close(file->fd);
 	file->fd = -1;
+	/* The next file carries the lock against a second node, so it must not wait for the disk. If
+	 * this fails, the next save tries again.
+	 */
+	open_temporary(file, false);
 	result = snapshot_file_sync_folder(file->path);
-	open_temporary(file, false); /* the next one's; without it the next save tries again */
 	if (result == 0 && !is_own(snapshot_file_look(file)))
 		return -ESTALE;
 	return result;

@@ -19,7 +19,7 @@
  */
 struct snapshot_file;
 
-#define SNAPSHOT_FILE_PROBLEM_SIZE 256u
+#define SNAPSHOT_FILE_PROBLEM_SIZE 400u
 
 /* Opens the place 'path' and removes what an earlier process left unfinished. A symbolic link stays, and its target is written. 0, or -errno and a sentence
  * in 'problem' that begins in its middle: "the directory /srv/x does not exist: create it".
@@ -30,6 +30,8 @@ void snapshot_file_close(struct snapshot_file *file);
 
 /* Whether a node could use 'path'; creates nothing. As snapshot_file_open(). */
 int snapshot_file_check(const char *path, char *problem);
+/* The same for another file that a node writes, so without advice about snapshots. */
+int snapshot_file_check_other(const char *path, char *problem);
 
 /* Where the snapshot really is. A save may change it, when a symbolic link has changed. */
 const char *snapshot_file_path(const struct snapshot_file *file);

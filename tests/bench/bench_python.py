@@ -25,7 +25,7 @@ ADDRESS = "127.0.0.77"
 KEYS = [f"key:{number:012}" for number in range(10000)]
 VALUE = bytes(32)
 NODE = [str(TOP / "build/godwitd"), "--set", "data.port.kind=socket", "--set", f"data.address={ADDRESS}/8", "--set", "data.workers=1",
-        "--set", "storage.memory=64M", "--set", f"admin.listen={ADDRESS}:7780"]
+        "--set", "storage.memory=64M", "--set", "storage.snapshot=none", "--set", f"admin.listen={ADDRESS}:7780"]
 MEMCACHED = ["memcached", "-l", ADDRESS, "-p", "11277", "-U", "0", "-t", "1", "-u", "nobody"]
 
 

@@ -106,7 +106,6 @@ handoverSeconds=0 Raise handoverSeconds
 saveSeconds=0 Raise saveSeconds
 options.cluster.acknowledge=local lose acknowledged writes
 disruptionBudget.enabled=false Evictions
-mode=cache deleted items can return
 users.enabled=true in clear
 users.enabled=true,options.data.clear=allow without a login
 service.loadBalancerSourceRanges={0.0.0.0/0} keeps nobody out
@@ -131,6 +130,14 @@ test_a_rendering_has_the_options_of_the_last_release() {
 		render --set "$values" >"$WORK/rendered"
 		expect_equal "options with $values" "$(options | xargs -n 1 | sort)" "$before"
 	done
+}
+
+# The pods' root is read-only, so a store without a volume would refuse to start.
+test_a_store_without_persistence_saves_nothing() {
+	render --set persistence.enabled=false >"$WORK/rendered"
+	expect_match "options" "$(options)" 'storage.snapshot=none'
+	render --set 'persistence.enabled=false,extraEnv[0].name=GODWITD_STORAGE_SNAPSHOT,extraEnv[0].value=/own/snapshot' >"$WORK/rendered"
+	[[ $(options) != *storage.snapshot* ]] || fail "the chart overrides the variable"
 }
 
 test_only_metrics_without_users_admit_guests() {

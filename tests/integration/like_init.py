@@ -5,6 +5,7 @@
 
 FILE is the unchanged godwitd.yaml. The options are those that the caller is about, and may differ too.
 """
+import os
 import re
 import subprocess
 import sys
@@ -19,7 +20,9 @@ FREE = (r"node\.memory_max|storage\.(memory|partitions|value_size_max)|data\.wor
 def options_of(*command: str) -> dict[str, str]:
     options: dict[str, str] = {}
     path: list[str] = []
-    text = subprocess.check_output([*command, "--print-config"], text=True, timeout=60)
+    # The variables that the tests set for other nodes would hide the file's values.
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("GODWITD_")}
+    text = subprocess.check_output([*command, "--print-config"], text=True, timeout=60, env=environment)
     for indent, name, value in re.findall(r"^( *)(\w+): *(.*)", text, re.MULTILINE):
         path[len(indent) // 2:] = [name]
         options[".".join(path)] = value.strip('"')

@@ -142,6 +142,7 @@ static void set_all(struct arguments *arguments, const struct playground_site *s
 	set(arguments, "data.idle=adaptive");
 	set(arguments, "storage.memory=256M");
 	set(arguments, "storage.huge_pages=off");
+	set(arguments, "storage.snapshot=none");
 	for (uint32_t i = 0; i < plan->setting_count; i++)
 		set(arguments, "%s", plan->settings[i]);
 }

@@ -448,7 +448,8 @@ void first_config_print_steps(const struct first_config *config, FILE *out)
 /* Says whether the running nodes need a change. 'steps' is the change for nodes without a file of votes. */
 static void print_other_nodes(const struct options *options, const char *steps, FILE *out)
 {
-	const bool keeps_votes = options->cluster_votes_file[0] || options->storage_snapshot[0];
+	const bool keeps_votes = options->cluster_votes_file[0] || options->storage_snapshot[0] ||
+				 options_save_by_default(options);
 
 	fputs(keeps_votes ? "The other nodes need no change, because their files remember the "
 			    "members.\n"

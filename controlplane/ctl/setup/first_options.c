@@ -61,8 +61,9 @@ enum ctl_exit first_options_take(struct ctl *ctl, struct first_config *config, i
 	    (workers && !set(ctl, options, "data.workers", workers)) ||
 	    (partitions && !set(ctl, options, "storage.partitions", partitions)))
 		return CTL_USAGE;
-	/* An empty text would give the option's default, which is not that of init. */
-	if (copies && (!copies[0] || !set(ctl, options, "cluster.copies", copies)))
+	/* The file gets a number, so the option's `auto` is of no use here. */
+	if (copies && (!set(ctl, options, "cluster.copies", copies) ||
+		       options_is_auto(options, "cluster.copies")))
 		return command_usage(ctl, "--copies '%s': expected 1, 2 or 3", copies);
 	code = take_networks(ctl, options, argc, argv, "--guests", "users.guest_networks",
 			     &options->users_guest_networks);
@@ -193,6 +194,7 @@ enum ctl_exit first_options_load(struct ctl *ctl, struct first_config *config, c
 		return command_fail(ctl, CTL_ERROR,
 				    "nothing was changed: name the directory that godwitctl init "
 				    "has filled, or . inside it");
+	options->cluster_copies = options_new_cluster_copies(options);
 	join = options->cluster_join;
 	options->cluster_join = (struct option_endpoints){ 0 };
 	for (uint32_t i = 0; i < join.count + join.host_count; i++) {

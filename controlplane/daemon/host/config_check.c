@@ -247,7 +247,7 @@ static void look_at_votes_file(const struct check *check)
 
 	if (path[0] == '\0')
 		return;
-	if (snapshot_file_check(path, error) == 0 && state_file_check_path(path) == -EEXIST)
+	if (snapshot_file_check_other(path, error) == 0 && state_file_check_path(path) == -EEXIST)
 		snprintf(error, sizeof(error), "%.160s is no file of votes: choose another path",
 			 path);
 	if (error[0] == '\0')

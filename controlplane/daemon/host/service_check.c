@@ -20,8 +20,9 @@
 #define UNIT_CHANGES "/{etc,run}/systemd/system/godwitd.service{,.d/*.conf}"
 #define UNIT_ENABLED "/etc/systemd/system/multi-user.target.wants/godwitd.service"
 #define UNIT_CONFIG "/etc/godwit/godwitd.yaml"
+#define UNIT_STATE "/var/lib/godwit"
 /* systemd gives these folders to the user, with their files, if they have another owner. */
-#define MANAGED "/var/lib/godwit /run/godwit"
+#define MANAGED UNIT_STATE " /run/godwit"
 /* ProtectHome and PrivateTmp hide these folders. */
 #define HIDDEN "/home /root /run/user /tmp /var/tmp"
 #define WORDS_SIZE 2048u
@@ -220,8 +221,11 @@ static void check_files(struct check *check)
 	check_path(check, "tls.key_file", options->tls_key_file, R_OK);
 	check_path(check, "tls.client_ca_file", options->tls_client_ca_file, R_OK);
 	check_path(check, "users.file", options->users_file, R_OK);
-	check_path(check, "storage.snapshot", options->storage_snapshot, R_OK);
-	check_created(check, "storage.snapshot", options->storage_snapshot);
+	/* systemd gives the default's directory to the service's user. */
+	if (!options_is_auto(options, "storage.snapshot")) {
+		check_path(check, "storage.snapshot", options->storage_snapshot, R_OK);
+		check_created(check, "storage.snapshot", options->storage_snapshot);
+	}
 	check_created(check, "cluster.votes_file", options->cluster_votes_file);
 }
 
@@ -255,6 +259,12 @@ static void check_ports(struct check *check)
 			check_created(check, door.key, door.listeners->items[k].path);
 		}
 	}
+}
+
+void service_assume_state_directory(const char *path)
+{
+	if (path && access("/run/systemd/system", F_OK) == 0 && is_within(path, UNIT_CONFIG))
+		setenv("STATE_DIRECTORY", UNIT_STATE, 0);
 }
 
 uint32_t service_check(const char *path, const struct options *options, FILE *errors,

@@ -9,6 +9,12 @@
 
 #include "controlplane/config/options.h"
 
+/* If 'path' is the service's configuration, sets $STATE_DIRECTORY as systemd will, unless it is set.
+ * Whoever checks or prints that file then sees the service's snapshot, and not one in the working
+ * directory. 'path' may be NULL.
+ */
+void service_assume_state_directory(const char *path);
+
 /* Does nothing unless root checks a file of the service: one in /etc/godwit, or in a folder of the
  * service's group. 'path' is that file, or NULL.
  *

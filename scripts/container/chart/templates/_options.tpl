@@ -98,6 +98,8 @@
 {{- $defaults := dict -}}
 {{- if eq $values.mode "cache" -}}
   {{- $_ := set $defaults "tcp.order" "key" -}}
+{{- else if not $values.persistence.enabled -}}
+  {{- $_ := set $defaults "storage.snapshot" "none" -}}
 {{- end -}}
 {{- if ne (toString $values.failureDomain) "none" -}}
   {{- $_ := set $defaults "cluster.zone" "$(FAILURE_DOMAIN)" -}}

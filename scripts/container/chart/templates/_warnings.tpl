@@ -27,8 +27,6 @@ WARNING: This store can lose acknowledged writes. Remove options.{{ $option }}.
   {{- if not .Values.disruptionBudget.enabled }}
 WARNING: Evictions can stop all copies of an item at once. Set disruptionBudget.enabled=true.
   {{- end }}
-{{- else if .Values.persistence.enabled }}
-WARNING: This cache has snapshots, so deleted items can return after a crash. Install a cache with persistence.enabled=false.
 {{- end }}
 {{- if eq (int .Values.replicas) 2 }}
 WARNING: One of two pods is no majority, so a crash of either stops both. Set replicas=3.

@@ -253,18 +253,84 @@ static void a_cache_evicts_unless_told_otherwise(void)
 	free(f.errors);
 }
 
-static void the_snapshot_of_the_package_is_pointed_out_to_a_cache(void)
+/* The options are good, and the node saves to 'path'. Frees the fixture. */
+static void saves_to(struct fixture *f, const char *path)
+{
+	CU_ASSERT_EQUAL(f->result, 0);
+	CU_ASSERT_STRING_EQUAL(f->options.storage_snapshot, path);
+	CU_ASSERT_STRING_EQUAL(doubt_of(&f->options), "");
+	free(f->errors);
+}
+
+static void a_store_saves_in_its_state_directory_or_else_where_it_runs(void)
+{
+	char top[OPTION_TEXT_SIZE], path[2 * OPTION_TEXT_SIZE] = "";
+	struct fixture f;
+
+	CU_ASSERT_FATAL(getcwd(top, sizeof(top)) && chdir("/usr") == 0);
+	unsetenv("STATE_DIRECTORY");
+	PARSE(&f, "--set", "node.name=a");
+	saves_to(&f, "/usr/snapshot");
+	CU_ASSERT_EQUAL(chdir("/"), 0);
+	setenv("STATE_DIRECTORY", "", 1);
+	PARSE(&f, "--set", "node.name=b");
+	saves_to(&f, "/snapshot");
+	CU_ASSERT_EQUAL(chdir(top), 0);
+
+	setenv("STATE_DIRECTORY", "/var/lib/first/:/var/lib/second", 1);
+	PARSE(&f, "--set", "storage.snapshot=none", "--set", "storage.snapshot=auto");
+	saves_to(&f, "/var/lib/first/snapshot");
+	PARSE(&f, "--set", "storage.snapshot=null");
+	saves_to(&f, "/var/lib/first/snapshot");
+
+	memset(path, 'x', OPTION_TEXT_SIZE - strlen("/snapshot"));
+	setenv("STATE_DIRECTORY", path, 1);
+	PARSE(&f, "--set", "node.name=a");
+	CU_ASSERT_NOT_EQUAL(f.result, 0);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "$STATE_DIRECTORY is too long"));
+	free(f.errors);
+	unsetenv("STATE_DIRECTORY");
+}
+
+#define MEMBER "--set", "cluster.listen=127.0.0.1:7800", "--set", "cluster.insecure_bus=on"
+
+static void only_a_store_with_items_or_votes_saves_by_default(void)
 {
 	struct fixture f;
 
-	PARSE(&f, "--config", "scripts/service/godwitd.yaml");
-	CU_ASSERT_EQUAL(f.options.storage_mode, OPTION_MODE_STORE);
-	CU_ASSERT_EQUAL(f.options.storage_eviction, EVICTION_NONE);
-	CU_ASSERT_STRING_EQUAL(doubt_of(&f.options), "");
-	free(f.errors);
+	setenv("STATE_DIRECTORY", "/state", 1);
+	PARSE(&f, "--set", "storage.snapshot=none");
+	saves_to(&f, "");
+	PARSE(&f, "--set", "storage.snapshot=off");
+	saves_to(&f, "");
+	PARSE(&f, "--set", "storage.mode=cache");
+	saves_to(&f, "");
+	PARSE(&f, "--memcached", "-l", "127.0.0.1");
+	saves_to(&f, "");
+	PARSE(&f, MEMBER, "--set", "cluster.weight=0");
+	saves_to(&f, "/state/snapshot");
+	PARSE(&f, MEMBER, "--set", "cluster.votes=off");
+	saves_to(&f, "/state/snapshot");
+	PARSE(&f, MEMBER, "--set", "cluster.weight=0", "--set", "cluster.votes=off");
+	saves_to(&f, "");
 	PARSE(&f, "--config", "scripts/service/godwitd.yaml", "--set", "storage.mode=cache");
 	CU_ASSERT_EQUAL(f.options.storage_eviction, EVICTION_ON);
-	CU_ASSERT_PTR_NOT_NULL(strstr(doubt_of(&f.options), "this cache has a snapshot"));
+	saves_to(&f, "/var/lib/godwit/snapshot");
+	unsetenv("STATE_DIRECTORY");
+}
+
+static void the_default_of_copies_is_no_mistake_where_one_copy_is_needed(void)
+{
+	struct fixture f;
+
+	PARSE(&f, MEMBER, "--set", "cluster.fencing=none");
+	CU_ASSERT_EQUAL(f.result, 0);
+	free(f.errors);
+	PARSE(&f, MEMBER, "--set", "cluster.copies_min=2");
+	CU_ASSERT_EQUAL(f.result, 0);
+	free(f.errors);
+	PARSE(&f, MEMBER, "--set", "cluster.copies_min=2", "--set", "storage.mode=cache");
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "expected at most cluster.copies"));
 	free(f.errors);
 }
 
@@ -551,8 +617,13 @@ static void resolve(struct fixture *f, size_t count, const char *routes, const c
 		     { "egress", { "169.254.172.2", "255.255.252.0" } } };
 	union socket_name addresses[8][2] = { 0 };
 	struct ifaddrs entries[8];
-	struct machine machine = { "pod-0",   entries, tmpfile(), tmpfile(),
-				   no_source, NULL,    look_up,   from_net1 };
+	struct machine machine = { .host_name = "pod-0",
+				   .interfaces = entries,
+				   .routes = tmpfile(),
+				   .ipv6_routes = tmpfile(),
+				   .ipv6_source = no_source,
+				   .look_up = look_up,
+				   .source_for = from_net1 };
 	FILE *errors;
 
 	for (size_t i = 0; i < count; i++) {
@@ -801,7 +872,9 @@ int main(void)
 		UNIT_TEST(this_host_is_a_client_beside_those_that_are_allowed),
 		UNIT_TEST(a_tap_gets_an_address_for_the_host),
 		UNIT_TEST(a_cache_evicts_unless_told_otherwise),
-		UNIT_TEST(the_snapshot_of_the_package_is_pointed_out_to_a_cache),
+		UNIT_TEST(a_store_saves_in_its_state_directory_or_else_where_it_runs),
+		UNIT_TEST(only_a_store_with_items_or_votes_saves_by_default),
+		UNIT_TEST(the_default_of_copies_is_no_mistake_where_one_copy_is_needed),
 		UNIT_TEST(memcacheds_arguments_make_a_cache),
 		UNIT_TEST(memcacheds_arguments_stand_between_file_and_pairs),
 		UNIT_TEST(debians_file_is_read),

@@ -36,7 +36,10 @@ static void the_example_says_the_defaults(void)
 	CU_ASSERT_EQUAL(options_load(&example, "docs/godwitd.yaml", out), 0);
 	CU_ASSERT_EQUAL(options_check(&example, out), 0);
 	CU_ASSERT(options_origin(&example, "storage.memory").line > 0);
+	CU_ASSERT(options_is_auto(&example, "storage.snapshot"));
 	memset(example.origins, 0, sizeof(example.origins));
+	/* The example spells out some of the values that `auto` stands for. */
+	memcpy(example.is_auto, defaults.is_auto, sizeof(example.is_auto));
 	CU_ASSERT_EQUAL(memcmp(&example, &defaults, sizeof(example)), 0);
 	fclose(out);
 	CU_ASSERT_STRING_EQUAL(errors, "");
