@@ -3,6 +3,8 @@
 # What the tests of containers share, on top of the integration tests' library: the tools, the fence, the image and the verifying client.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../integration/lib.sh"
+# shellcheck source=tests/integration/release_lib.sh
+. "$TOP/tests/integration/release_lib.sh" # for LAST_RELEASE
 PATH=$BUILD/roots/containers/tools/bin:$PATH:/usr/sbin
 IMAGE_FILE=$(realpath -m "${IMAGE_FILE:-$BUILD/roots/containers/godwit.tar}")
 # shellcheck disable=SC2034 # for the tests
@@ -20,9 +22,6 @@ load_image() {
 	name=$(podman load --quiet --input "$IMAGE_FILE" | awk 'END { print $NF }')
 	podman tag "$name" localhost/godwit:latest "localhost/godwit:$VERSION" || fail "cannot load $IMAGE_FILE: make container-test builds it"
 }
-
-# shellcheck disable=SC2034 # for the tests
-LAST_RELEASE=$(sed -n 's/^RELEASE_COMMIT := //p' "$TOP/scripts/targets.mk")
 
 # use_chart_of COMMIT: OLD_CHART is the chart of that commit.
 use_chart_of() {
