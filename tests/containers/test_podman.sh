@@ -91,6 +91,21 @@ test_any_user_keeps_items_on_a_volume_with_a_read_only_root() {
 	stop_container one
 }
 
+test_a_new_container_without_options_finds_the_items_of_its_volume() {
+	local run=(podman run --detach --name one --replace --read-only --publish 127.0.0.1:6379:6379 --volume items:/data localhost/godwit)
+	containers_begin
+	"${run[@]}" >/dev/null
+	wait_for_health one
+	ledger_start redis=127.0.0.1:6379
+	expect_equal "exit code of a second container" "$(code_of timeout 60 podman run --rm --volume items:/data localhost/godwit)" 1
+	expect_match "advice" "$(cat "$WORK/output")" 'another running node uses /data/snapshot'
+	stop_container one
+	keep_container_logs
+	"${run[@]}" >/dev/null
+	wait_for_health one
+	expect_no_loss
+}
+
 test_the_verifying_client_notices_a_lost_and_a_changed_item() {
 	local keys
 	containers_begin

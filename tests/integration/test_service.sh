@@ -401,6 +401,7 @@ test_root_checks_the_configuration_with_the_rights_of_the_service() {
 	expect_check 0 '/srv is read-only.*ReadWritePaths.*may not start' --set storage.snapshot=/srv/items
 	printf '[Service]\nReadWritePaths=/mnt -/srv/\n' >"$changes/override.conf"
 	expect_check 0 "$good" --set storage.snapshot=/srv/items
+	expect_check 0 'snapshot: /var/lib/godwit/snapshot' --print-config --set storage.snapshot=auto
 }
 
 run_tests

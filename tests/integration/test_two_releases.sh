@@ -104,6 +104,81 @@ rolling_upgrade() {
 test_a_rolling_upgrade_with_one_copy_loses_nothing() {
 	PRODUCTION_SUBJECT="cluster.copies storage.snapshot"
 	rolling_upgrade --set cluster.copies=1 --set storage.snapshot=none
+	expect_equal "copies" "$(cluster_value a cluster.copies)" 1
+}
+
+# expect_one_copy: for longer than a leader takes to raise the number, no node reports anything, or has another number.
+expect_one_copy() {
+	local node
+	wait_until 60 are_well a b c
+	sleep 3
+	for node in a b c; do
+		expect_equal "copies at $node" "$(cluster_value $node cluster.copies)" 1
+	done
+	wait_until 10 are_well a b c
+}
+
+# old_store_with_one_copy SCRIPT: the last release runs on the file of its init, without cluster.copies.
+# sed also changes the file by the script, in which DISK stands for the node's folder.
+old_store_with_one_copy() {
+	local node
+	PRODUCTION_SUBJECT="cluster.copies storage.snapshot cluster.votes_file"
+	use_release "$LAST_RELEASE"
+	production_prepare
+	for node in a b c; do
+		sed -i -E "/^  copies:/d; ${1//DISK/$WORK/$node}" "$WORK/$node/godwitd.yaml"
+	done
+	GODWITD=$OLD_GODWITD production_start a b c
+	wait_until 60 are_well a b c
+	store_sizes a
+}
+
+# The files name neither copies nor a snapshot, so the nodes begin to save as they are upgraded.
+test_a_store_with_the_old_defaults_keeps_one_copy_and_begins_to_save() {
+	local node
+	old_store_with_one_copy '/^  snapshot:/d'
+	checked_load_start 3000
+	for node in c b a; do
+		node_stop $node
+		production_start $node
+		wait_until 40 has_share $node
+		expect_one_copy
+	done
+	checked_load_end
+	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
+	stop_at_once
+	production_start a b c
+	expect_one_copy
+	check_sizes b
+}
+
+# One node stays old at first, so that both releases start from their files.
+test_a_stopped_store_with_one_copy_keeps_that_number() {
+	old_store_with_one_copy ''
+	stop_at_once
+	GODWITD=$OLD_GODWITD production_launch a --set node.name=a
+	production_start b c
+	expect_one_copy
+	stop_at_once
+	production_start a b c
+	expect_one_copy
+	check_sizes b
+}
+
+test_a_stopped_store_that_names_one_copy_keeps_that_number() {
+	PRODUCTION_OPTIONS+=(--set cluster.copies=1)
+	test_a_stopped_store_with_one_copy_keeps_that_number
+}
+
+test_a_store_with_only_files_of_votes_keeps_one_copy() {
+	local node cluster
+	old_store_with_one_copy '/^  snapshot:/d; s,^  key_file: .*/cluster.key,&\n  votes_file: DISK/votes,'
+	cluster=$(cluster_value a cluster.id)
+	for node in a b c; do node_kill $node; done
+	production_start a b c
+	accept_loss a
+	expect_one_copy
+	expect_equal "the cluster" "$(cluster_value a cluster.id)" "$cluster"
 }
 
 test_a_rolling_upgrade_with_two_copies_loses_nothing() {

@@ -104,6 +104,23 @@ static void test_what_the_node_says_of_itself(void)
 	CU_ASSERT_EQUAL(config.keys.count, 0);
 }
 
+static uint32_t default_copies_with(const char *pair)
+{
+	prepare((const char *const[]){ "cluster.listen=127.0.0.1:7800", pair, NULL });
+	CU_ASSERT_EQUAL(make(), 0);
+	CU_ASSERT_EQUAL(config.self.backups, 0);
+	return config.default_copies;
+}
+
+static void test_only_a_fenced_store_without_a_number_has_two_copies_by_default(void)
+{
+	CU_ASSERT_EQUAL(default_copies_with(NULL), 2);
+	CU_ASSERT_EQUAL(default_copies_with("cluster.copies=auto"), 2);
+	CU_ASSERT_EQUAL(default_copies_with("cluster.copies=1"), 0);
+	CU_ASSERT_EQUAL(default_copies_with("storage.mode=cache"), 0);
+	CU_ASSERT_EQUAL(default_copies_with("cluster.fencing=none"), 0);
+}
+
 static void test_a_later_start_has_a_greater_generation(void)
 {
 	static const char *const pairs[] = { NULL };
@@ -263,6 +280,7 @@ int main(void)
 		UNIT_TEST(test_a_node_by_itself_has_no_bus),
 		UNIT_TEST(test_a_long_name_is_cut_without_a_bus),
 		UNIT_TEST(test_what_the_node_says_of_itself),
+		UNIT_TEST(test_only_a_fenced_store_without_a_number_has_two_copies_by_default),
 		UNIT_TEST(test_a_later_start_has_a_greater_generation),
 		UNIT_TEST(test_each_start_draws_a_session_secret),
 		UNIT_TEST(test_the_own_address_is_no_seed),

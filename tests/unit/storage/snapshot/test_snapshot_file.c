@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "tests/unit/unit.h"
@@ -341,6 +342,35 @@ static void the_last_cluster_that_was_added_is_read(void)
 
 /* ---- the place ---- */
 
+static bool has_rival;
+static uint32_t rivals_refused;
+
+/* With 'has_rival', a second node tries to start whenever the first one waits for the disk. */
+int fsync(int fd)
+{
+	char problem[SNAPSHOT_FILE_PROBLEM_SIZE];
+	struct snapshot_file *rival = NULL;
+
+	if (has_rival)
+		rivals_refused += snapshot_file_open(&rival, path, problem) == -EADDRINUSE;
+	snapshot_file_close(rival);
+	return (int)syscall(SYS_fsync, fd);
+}
+
+/* A save waits once for the file, and once for its directory. */
+static void a_place_stays_locked_while_a_save_waits_for_the_disk(void)
+{
+	struct snapshot_file *file = open_place();
+	struct snapshot_head head;
+
+	has_rival = true;
+	CU_ASSERT_EQUAL(save(file, 5, &head, false), 0);
+	has_rival = false;
+	CU_ASSERT_EQUAL(rivals_refused, 2);
+	snapshot_file_close(file);
+	CU_ASSERT_EQUAL(count_files(true), 1);
+}
+
 static void a_place_has_one_user(void)
 {
 	char problem[SNAPSHOT_FILE_PROBLEM_SIZE];
@@ -449,6 +479,7 @@ int main(void)
 		UNIT_TEST(changes_are_read_until_one_was_cut_short),
 		UNIT_TEST(the_last_cluster_that_was_added_is_read),
 		UNIT_TEST(a_place_has_one_user),
+		UNIT_TEST(a_place_stays_locked_while_a_save_waits_for_the_disk),
 		UNIT_TEST(leftovers_are_removed),
 		UNIT_TEST(one_that_was_not_used_is_kept),
 		UNIT_TEST(wrong_paths_are_refused),
