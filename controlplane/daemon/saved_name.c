@@ -13,10 +13,9 @@ static bool read_name(const char *path, char name[NODE_NAME_SIZE])
 	struct snapshot_reader reader;
 	struct snapshot_info info = {};
 	const enum snapshot_outcome outcome = snapshot_reader_open(&reader, path);
-	const bool has_name = outcome == SNAPSHOT_GOOD &&
-			      snapshot_reader_info(&reader, &info) == SNAPSHOT_GOOD &&
-			      info.cluster &&
-			      state_sender_name(info.cluster, info.cluster_size, name);
+	const bool has_name =
+		outcome == SNAPSHOT_GOOD && snapshot_reader_info(&reader, &info) == SNAPSHOT_GOOD &&
+		info.cluster && state_sender_name(info.cluster, info.cluster_size, name);
 
 	snapshot_info_free(&info);
 	if (outcome == SNAPSHOT_GOOD || outcome == SNAPSHOT_DAMAGED)

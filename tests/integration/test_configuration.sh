@@ -26,6 +26,8 @@ $WORK/bad.yaml:3: data.adress: unknown key; did you mean data.address? godwitd -
 }
 
 test_the_example_is_good_and_print_config_reads_back() {
+	use_defaults_of_users
+	export STATE_DIRECTORY=$WORK
 	expect_equal "exit code" "$(code_of "$GODWITD" --check-config -c "$TOP/docs/godwitd.yaml")" 0
 	"$GODWITD" --print-config --set data.workers=3 --set data.cores=0-2 >"$WORK/printed.yaml"
 	expect_equal "exit code" "$(code_of "$GODWITD" --check-config -c "$WORK/printed.yaml")" 0

@@ -156,6 +156,7 @@ test_init_and_the_node_refuse_what_would_admit_every_network() {
 	! grep guests "$WORK/new/users" || fail "the file of users has the comment that admits guests"
 	sed -i "s,/etc/godwit,$WORK/new,; s,/var/lib/godwit,$WORK,; s/memory: 1G/memory: 128M/" "$WORK/new/godwitd.yaml"
 	net_create a
+	use_defaults_of_users
 	expect_equal "exit code of the check" "$(code_of in_net a "${check[@]}")" 0
 	expect_match "the check of an open data port" "$(in_net a "${check[@]}" --set data.clear=allow 2>&1)" \
 		'users.guest_networks: expected data.clear: refuse'

@@ -113,6 +113,7 @@ test_an_ordinary_user_installs_into_a_folder_of_their_own() {
 	expect_equal "complaints" "$(cat "$WORK/output")" ""
 	expect_equal "the unit's program" "$(sed -n 's/^ExecStart=//p' "$prefix/lib/systemd/system/godwitd.service")" \
 		"$prefix/bin/godwitd --config $prefix/etc/godwit/godwitd.yaml"
+	use_defaults_of_users
 	expect_equal "exit code for its configuration" \
 		"$(code_of as_user "$prefix/bin/godwitd" --check-config --config "$prefix/etc/godwit/godwitd.yaml")" 0
 	expect_match "snapshot" "$(cat "$prefix/etc/godwit/godwitd.yaml")" "snapshot: $prefix/var/lib/godwit/"

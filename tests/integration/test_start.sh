@@ -192,9 +192,10 @@ test_only_the_trusted_network_gets_in() {
 }
 
 # options_of FOLDER
-options_of() {
+options_of() (
+	use_defaults_of_users
 	"$GODWITD" --print-config --config "$1/godwitd.yaml" --set data.address=::1 --set data.address_from_join=off
-}
+)
 
 test_init_refuses_what_gives_no_cluster_and_replaces_nothing() {
 	local line words before
