@@ -5,9 +5,10 @@
 . "$(dirname "$0")/lib.sh"
 
 # options_of FOLDER
-options_of() {
+options_of() (
+	use_defaults_of_users
 	"$GODWITD" --print-config --config "$1/godwitd.yaml" --set data.address=::1 --set data.address_from_join=off
-}
+)
 
 test_removing_a_host_keeps_other_names_and_options() {
 	local files=$WORK/secrets
