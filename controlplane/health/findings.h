@@ -103,8 +103,6 @@ void cluster_advise_flapping(struct findings *findings);
 /* Gives advice about members that differ in cluster.failover_ms. */
 void cluster_advise_failover(struct findings *findings);
 
-/* Gives advice about the first member that works without the file of votes that it should have. */
-
 /* --- check_stops.c --- */
 
 /* Advises about a member whose items or copies the others could not take if it were stopped. */

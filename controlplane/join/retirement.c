@@ -29,7 +29,9 @@ static struct node_past read_past(const struct cluster *cluster)
 		const struct table_member *row = cluster_table_find(table, saved.id.node);
 
 		past.cluster_id = file->cluster_id;
-		if (last && last->cluster_id == file->cluster_id)
+		/* A snapshot that is missing, as after its damage, says nothing of a leave. */
+		if (last ? last->cluster_id == file->cluster_id
+			 : cluster_config_of(cluster)->has_snapshots)
 			past.generation = row ? row->instance.generation : GENERATION_OLDEST;
 	}
 	free(table);

@@ -283,10 +283,18 @@ static bool collect_unsaved_at(const struct cluster *cluster, uint32_t index,
 	return has_any;
 }
 
+static bool lacks_replicas(const struct cluster *cluster, uint32_t partition)
+{
+	const struct node *backups[BACKUP_COUNT_MAX];
+
+	return cluster_find_backups(cluster, partition, backups) < cluster_backups_wanted(cluster);
+}
+
 void recovery_collect_needed(const struct cluster *cluster, struct partition_set *needed)
 {
 	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
-		if (recovery_needs_snapshot(cluster, p))
+		if (recovery_needs_snapshot(cluster, p) ||
+		    (recovery_offers_items(cluster, p) && lacks_replicas(cluster, p)))
 			partition_set_add(needed, p);
 	}
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++)

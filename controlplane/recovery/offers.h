@@ -101,7 +101,9 @@ void recovery_renew_offers(struct cluster *cluster);
 /* Whether this node's file has the partition, and its owner is not known to have saved it. */
 bool recovery_needs_snapshot(const struct cluster *cluster, uint32_t partition);
 
-/* Adds the partitions of this node's file that their owner or a replica has yet to save. */
+/* Adds the partitions of this node's file that their owner or a replica has yet to save, or that
+ * lack a replica.
+ */
 void recovery_collect_needed(const struct cluster *cluster, struct partition_set *needed);
 
 /* Returns a member that must save a partition before this node may leave with its disk, or NULL. */

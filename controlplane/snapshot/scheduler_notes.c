@@ -141,13 +141,6 @@ static bool must_mark(const struct snapshot_scheduler *scheduler, bool is_save_d
 	return false;
 }
 
-/* A node that has left for good must not continue its cluster when it is started again. */
-bool scheduler_stays_member(const struct cluster *cluster)
-{
-	return cluster_config_of(cluster)->has_bus &&
-	       (cluster_phase(cluster) != CLUSTER_LEFT || cluster_self(cluster)->is_returning);
-}
-
 bool scheduler_may_note_members(const struct snapshot_scheduler *scheduler)
 {
 	const struct gossip *gossip = cluster_gossip(scheduler->options.cluster);

@@ -22,7 +22,5 @@ bool scheduler_must_note_members(const struct snapshot_scheduler *scheduler);
 void scheduler_conclude_look(struct snapshot_scheduler *scheduler, enum snapshot_presence presence);
 /* Whether the file is marked as outdated before the first write. */
 bool scheduler_marks_in_advance(const struct snapshot_scheduler *scheduler);
-/* Whether the file should name this node's cluster. */
-bool scheduler_stays_member(const struct cluster *cluster);
 
 #endif

@@ -11,19 +11,31 @@
 /* A member that has started again gets so long for a plan that gives it its partitions back. */
 #define RETURN_MS (2 * (uint64_t)PLACEMENT_ARRIVAL_MS)
 
+/* A node that has left for good must not continue its cluster when it is started again. */
+bool scheduler_stays_member(const struct cluster *cluster)
+{
+	return cluster_config_of(cluster)->has_bus &&
+	       (cluster_phase(cluster) != CLUSTER_LEFT || cluster_self(cluster)->is_returning);
+}
+
 uint64_t scheduler_version_of(const struct snapshot_scheduler *scheduler, uint32_t partition)
 {
 	return partition_version(dataplane_partition(scheduler->options.dataplane, partition));
 }
 
-/* Whether this node has a whole copy of a partition that it does not serve. A copy that has ended
- * counts only at a stop, where it saves the node's next start from being sent all items.
+/* Whether this node has a whole copy of a partition that it does not serve.
+ *
+ * A copy that has ended counts only at a stop, so that the next start is sent only what has changed.
+ * A node that has left for good leaves it out: its file names no cluster, so the items would pass
+ * for those of a single node.
  */
 static bool has_replica(const struct snapshot_scheduler *scheduler, uint32_t partition)
 {
 	const struct manager_view view = manager_view(scheduler->options.copies, partition);
+	const bool will_return =
+		scheduler->is_stopped && scheduler_stays_member(scheduler->options.cluster);
 
-	return view.is_in_step || (scheduler->is_stopped && view.is_old_copy) ||
+	return view.is_in_step || (will_return && view.is_old_copy) ||
 	       last_copy_is_here(scheduler->options.copies, scheduler->options.cluster, partition,
 				 scheduler->is_stopped);
 }
@@ -47,7 +59,7 @@ static struct snapshot_tenure find_tenure(const struct snapshot_scheduler *sched
 		return (struct snapshot_tenure){ row->epoch, row->epoch_last, breaks };
 	if (snapshot_restore_is_old(scheduler->options.restore, p) && !is_held)
 		return (struct snapshot_tenure){ 0 };
-	/* The next start would serve such a copy, although it may lack the last writes. */
+	/* The next start would serve this partition, although its last writes may not have arrived. */
 	if (scheduler_is_of_cache(scheduler) && is_owned && !is_held)
 		return (struct snapshot_tenure){ 0 };
 	/* In the middle of a hand-over, which may still fail. Either the map or the service changes first. */

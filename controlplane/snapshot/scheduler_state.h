@@ -90,6 +90,8 @@ static inline bool scheduler_is_of_cache(const struct snapshot_scheduler *schedu
 	return cluster_config_of(scheduler->options.cluster)->self.health.settings.is_cache;
 }
 
+/* Whether the file should name this node's cluster. */
+bool scheduler_stays_member(const struct cluster *cluster);
 uint64_t scheduler_version_of(const struct snapshot_scheduler *scheduler, uint32_t partition);
 /* Returns whether a partition has come or gone. A save that is not confirmed yet takes account of those that go, so they do not count then. */
 bool scheduler_look_at_partitions(struct snapshot_scheduler *scheduler);

@@ -323,9 +323,8 @@ static bool spares_file(const struct snapshot_scheduler *scheduler)
 	       !scheduler->watch.trouble;
 }
 
-/* Whether the file has the partition, and no other file is known to be newer for more than its
- * schedule. That also holds if the partition has been away, as in a restart, and nobody has saved
- * it meanwhile.
+/* Whether the file has the partition. If that has been away since the save, as in a restart, the file
+ * counts only if no other node has saved later writes.
  */
 static bool is_in_own_file(const struct snapshot_scheduler *scheduler, uint32_t partition)
 {

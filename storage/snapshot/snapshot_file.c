@@ -15,6 +15,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 #include "storage/snapshot/file_writer.h"
 
 #define SUFFIX ".tmp"
@@ -34,6 +37,7 @@ struct snapshot_file {
 	char given[PATH_MAX];
 	char path[PATH_MAX]; /* where 'given' leads */
 	char temporary[PATH_MAX];
+	int folder_fd; /* It carries the lock of lock_name(); -1 = there is none. */
 	int fd;      /* of the temporary file; -1 = there is none */
 	uint64_t id; /* of that */
 	uint32_t number;
@@ -424,11 +428,37 @@ static void name_temporary(struct snapshot_file *file)
 		 (int)(PATH_MAX - sizeof(SUFFIX)), file->path);
 }
 
+/* Locks the file's name for as long as the node runs. The lock on the temporary file also reaches
+ * other hosts and earlier releases, but lapses at each rename.
+ *
+ * This lock is on one byte of the directory, which the name chooses. A directory takes only shared
+ * locks, so the node takes one, and then asks whether anybody else has one too.
+ */
+static int lock_name(struct snapshot_file *file)
+{
+	const char *name = basename(file->path);
+	struct flock lock = { .l_type = F_RDLCK,
+			      .l_start = (off_t)(XXH3_64bits(name, strlen(name)) >> 2),
+			      .l_len = 1 };
+	char folder[PATH_MAX];
+
+	folder_of(folder, file->path);
+	file->folder_fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (file->folder_fd < 0 || fcntl(file->folder_fd, F_OFD_SETLK, &lock) != 0)
+		return 0;
+	lock.l_type = F_WRLCK;
+	if (fcntl(file->folder_fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK)
+		return -EWOULDBLOCK;
+	return 0;
+}
+
 /* A disk that is full, or has no room for another file, must not keep a node from starting. */
 static int claim(struct snapshot_file *file, char *problem)
 {
-	int result = open_temporary(file, true);
+	int result = lock_name(file);
 
+	if (result == 0)
+		result = open_temporary(file, true);
 	if (result == -EWOULDBLOCK)
 		return tell(problem, -EADDRINUSE,
 			    "another running node uses %.160s: start each node in a directory of "
@@ -450,14 +480,14 @@ int snapshot_file_open(struct snapshot_file **result, const char *path, char *pr
 	*result = NULL;
 	if (!file)
 		return tell(problem, -ENOMEM, "out of memory");
-	file->fd = -1;
+	file->fd = file->folder_fd = -1;
 	error = check_place(file->path, path, FOLDER_ADVICE, problem);
 	snprintf(file->given, sizeof(file->given), "%s", path);
 	name_temporary(file);
 	if (error == 0)
 		error = claim(file, problem);
 	if (error != 0) {
-		free(file);
+		snapshot_file_close(file);
 		return error;
 	}
 	*result = file;
@@ -470,6 +500,8 @@ void snapshot_file_close(struct snapshot_file *file)
 		return;
 	file_writer_abort(&file->writer);
 	close_temporary(file);
+	if (file->folder_fd >= 0)
+		close(file->folder_fd);
 	free(file);
 }
 
@@ -639,10 +671,7 @@ int snapshot_file_commit(struct snapshot_file *file, struct snapshot_head *head,
 	snapshot_file_adopt(file, file->fd, file->id);
 	close(file->fd);
 	file->fd = -1;
-	/* The next file carries the lock against a second node, so it must not wait for the disk. If
-	 * this fails, the next save tries again.
-	 */
-	open_temporary(file, false);
+	open_temporary(file, false); /* If this fails, the next save tries again. */
 	result = snapshot_file_sync_folder(file->path);
 	if (result == 0 && !is_own(snapshot_file_look(file)))
 		return -ESTALE;

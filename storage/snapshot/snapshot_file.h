@@ -9,7 +9,7 @@
 
 #include "storage/snapshot/snapshot_format.h"
 
-/* PATH is the snapshot. PATH.tmp, in the same folder, is the next one while it is written, and empty otherwise. A node has it locked as long as it
+/* PATH is the snapshot. PATH.tmp, in the same folder, is the next one while it is written, and empty otherwise. A node has the name locked as long as it
  * runs, so that no other one uses the same path. When the next one is whole and on the disk, it gets the name PATH.
  *
  * Anybody may touch the folder at any time. Only a snapshot that was adopted or written here is replaced or added to; whatever else has the name

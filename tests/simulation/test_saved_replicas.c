@@ -185,6 +185,41 @@ SCENE(a_node_leaves_only_when_the_new_replicas_are_saved, WITH_DISKS, .copies = 
 	CU_ASSERT_EQUAL(count_files_with(sim, 0, saved.of[0]), 2);
 }
 
+/* Node 1 has no successor, so it still has its old copies when it ends. */
+SCENE(a_node_that_has_left_saves_no_copy, WITH_DISKS, .copies = 2, .node_count = 2)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	prepare(sim);
+	CU_ASSERT(sim_is_backup(node_at(sim, 1), 0));
+	CU_ASSERT_EQUAL(sim_node_leave(node_at(sim, 1), sim->now_us, true, error), 0);
+	RUN_UNTIL(sim, 20000, !node_at(sim, 1));
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		CU_ASSERT_EQUAL(sim_disk_read_row(sim->servers[1].disk, p).epoch, 0);
+}
+
+/* Node 1 returns without its data network, so node 0 has no replica. Only node 1 has a second file. */
+SCENE(a_file_keeps_a_partition_that_lacks_a_replica, WITH_DISKS, .copies = 2, .node_count = 3,
+      .layout = &(struct sim_layout){ .witnesses = 1u << 2 })
+{
+	struct versions saved;
+
+	prepare(sim);
+	let_clients_rest(sim);
+	saved = find_served_versions(sim);
+	save_at(sim, 1);
+	sim_crash_node(sim, 1);
+	sim->servers[1].defects = SIM_DEFECT_DATA | SIM_DEFECT_LINK;
+	run_ms(sim, 10000);
+	save_at(sim, 0);
+	sim_restart_node(sim, 1);
+	run_ms(sim, 10000);
+	CU_ASSERT_FALSE(sim_is_backup(node_at(sim, 1), 0));
+	save_at(sim, 1);
+	CU_ASSERT_EQUAL(count_files_with(sim, 0, saved.of[0]), 2);
+	sim_repair(sim);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -194,6 +229,8 @@ int main(void)
 		UNIT_TEST(a_newer_replica_wins_and_leaves_no_dated_file),
 		UNIT_TEST(the_check_waits_until_a_new_replica_is_saved),
 		UNIT_TEST(a_node_leaves_only_when_the_new_replicas_are_saved),
+		UNIT_TEST(a_node_that_has_left_saves_no_copy),
+		UNIT_TEST(a_file_keeps_a_partition_that_lacks_a_replica),
 		{ 0 },
 	};
 

@@ -33,6 +33,8 @@ struct host {
 	bool has_ended;
 	bool has_note;
 	bool cannot_note;
+	/* The node has snapshots, but finds none at its start. */
+	bool misses_snapshot;
 	/* The table still had the order to leave when the host took its note. */
 	bool was_leave_ordered;
 	/* These are the file of votes, and the copy that the running process has read. */
@@ -152,6 +154,7 @@ static void boot(struct host *host)
 			  .weight = host == &a ? NODE_WEIGHT_DEFAULT : 0 },
 		.partition_count = 8,
 		.has_bus = true,
+		.has_snapshots = host->misses_snapshot,
 		.may_found = host == &a,
 		.seed_count = b.votes.bytes || host == &b,
 		.seeds = { other_than(host)->address },
@@ -366,6 +369,19 @@ static void a_bare_goodbye_retires_nobody(void)
 	end();
 }
 
+static void a_missing_snapshot_after_a_bare_goodbye_retires_nobody(void)
+{
+	begin();
+	switch_off(&b);
+	b.misses_snapshot = true;
+	expect_b_to_join();
+	b.has_ended = true;
+	run_for(2000);
+	CU_ASSERT_EQUAL(state_of_b(), MEMBER_LEFT);
+	expect_b_to_join();
+	end();
+}
+
 static void a_host_that_was_removed_while_off_stays_out(void)
 {
 	begin();
@@ -465,6 +481,7 @@ int main(void)
 		UNIT_TEST(a_host_that_has_left_without_a_note_stays_out),
 		UNIT_TEST(a_stop_after_a_cancelled_leave_retires_nobody),
 		UNIT_TEST(a_bare_goodbye_retires_nobody),
+		UNIT_TEST(a_missing_snapshot_after_a_bare_goodbye_retires_nobody),
 		UNIT_TEST(a_host_that_was_removed_while_off_stays_out),
 		UNIT_TEST(a_process_announces_its_last_admission),
 		UNIT_TEST(starts_out_of_reach_do_not_undo_a_removal),

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -371,6 +372,39 @@ static void a_place_stays_locked_while_a_save_waits_for_the_disk(void)
 	CU_ASSERT_EQUAL(count_files(true), 1);
 }
 
+/* The temporary file is also missing for a moment at the end of each save. */
+static void a_place_stays_locked_without_its_temporary_file(void)
+{
+	char problem[SNAPSHOT_FILE_PROBLEM_SIZE], name[80];
+	struct snapshot_file *file = open_place(), *other;
+
+	snprintf(name, sizeof(name), "%s.tmp", path);
+	CU_ASSERT_EQUAL(unlink(name), 0);
+	CU_ASSERT_EQUAL(snapshot_file_open(&other, path, problem), -EADDRINUSE);
+	snapshot_file_close(other);
+	snprintf(name, sizeof(name), "%s2", path);
+	CU_ASSERT_EQUAL(snapshot_file_open(&other, name, problem), 0);
+	snapshot_file_close(other);
+	snapshot_file_close(file);
+}
+
+/* A node on another host, or of an earlier release, has only the temporary file locked. */
+static void a_locked_temporary_file_keeps_a_node_out(void)
+{
+	char problem[SNAPSHOT_FILE_PROBLEM_SIZE], name[80];
+	struct snapshot_file *file = open_place();
+	int fd;
+
+	snapshot_file_close(file);
+	snprintf(name, sizeof(name), "%s.tmp", path);
+	fd = open(name, O_RDWR | O_CREAT, 0600);
+	CU_ASSERT_EQUAL(flock(fd, LOCK_EX), 0);
+	CU_ASSERT_EQUAL(snapshot_file_open(&file, path, problem), -EADDRINUSE);
+	snapshot_file_close(file);
+	close(fd);
+	unlink(name);
+}
+
 static void a_place_has_one_user(void)
 {
 	char problem[SNAPSHOT_FILE_PROBLEM_SIZE];
@@ -479,6 +513,8 @@ int main(void)
 		UNIT_TEST(changes_are_read_until_one_was_cut_short),
 		UNIT_TEST(the_last_cluster_that_was_added_is_read),
 		UNIT_TEST(a_place_has_one_user),
+		UNIT_TEST(a_place_stays_locked_without_its_temporary_file),
+		UNIT_TEST(a_locked_temporary_file_keeps_a_node_out),
 		UNIT_TEST(a_place_stays_locked_while_a_save_waits_for_the_disk),
 		UNIT_TEST(leftovers_are_removed),
 		UNIT_TEST(one_that_was_not_used_is_kept),
