@@ -41,7 +41,7 @@ struct dataplane {
 	uint32_t port_restarts;          /* that have been reported */
 	struct item_memory *memory;
 	struct control_loan control_loan;
-	struct memory_gauge *gauge; /* NULL = the buffers have a reserve, or there is no limit */
+	struct memory_gauge *gauge; /* NULL = no limit is known */
 	struct grace_period *period;
 	struct grace_thread *grace_thread;
 	struct reclaim *old_routes; /* the control thread's, as are those two: no worker looks at them */

@@ -36,7 +36,7 @@ struct watch_daemon {
 	struct health_watch health;
 	struct port_watch port;
 	struct queue_watch queues;
-	bool lacks_memory; /* at the last sample */
+	struct memory_limit memory_limit; /* at the last sample */
 	/* It runs the trials of doubted paths between two looks at the port. */
 	struct event *trial_timer;
 	struct node_report report; /* of the last look at the load, or at the history */

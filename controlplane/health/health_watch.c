@@ -144,6 +144,15 @@ static void tell_full(const struct full_watch *watch, const struct refusal_facts
 	const char *option = room_limit_option(watch->limit);
 	char message[160], value[OPTION_VALUE_SIZE];
 
+	if (watch->limit == ROOM_GROUP || watch->limit == ROOM_MACHINE) {
+		snprintf(message, sizeof(message),
+			 "full: writes are refused; give this node more %s, set storage.eviction: "
+			 "on, or add nodes",
+			 option);
+		log_warning(facts->log, "memory", message, "count=%" PRIu64,
+			    watch->own.value - watch->own.before);
+		return;
+	}
 	snprintf(message, sizeof(message),
 		 "full: writes are refused; raise %s, set storage.eviction: on, or add nodes",
 		 option);

@@ -24,13 +24,13 @@ const struct limit_row limit_rows[] = {
 	  "has refused no host lately" },
 	{ "replay_windows_full", 1, 1, 1, LIMIT_BIT(0), "data.sessions", "sessions",
 	  "too many have written in the last 30 seconds, so the writes of further ones have to "
-	  "wait: raise data.sessions and, if it is set, node.memory_max, or change programs to "
+	  "wait: raise data.sessions and any limit of the node's memory, or change programs to "
 	  "keep one client handle open",
 	  "all can write again" },
 	{ "drop_replay_evicted", 1, 1, 1, LIMIT_BIT(1), "node.memory_max", "sessions",
 	  "replies were forgotten for lack of memory before their clients asked again, so these "
-	  "clients do not learn the outcome of a write: raise node.memory_max if it is set, or add "
-	  "nodes",
+	  "clients do not learn the outcome of a write: raise node.memory_max or the limit of "
+	  "the node's container, or add nodes",
 	  "no client has missed a forgotten reply lately" },
 	{ "port_missed", 100, 1, LASTING, LIMIT_BIT(2), "data.port.ring_size", "port",
 	  "loses frames because the workers do not keep up, so clients have to send again: raise "

@@ -12,8 +12,10 @@
 #include <sys/param.h>
 
 #include "controlplane/snapshot/load_state.h"
+#include "dataplane/inspect/inspect_memory.h"
 #include "dataplane/wire/wire_codec.h"
 #include "storage/large_value.h"
+#include "storage/memory/item_memory.h"
 
 /* Records of a value in parts beside those that are full: two for its end, and the manifest. */
 #define LARGE_RECORDS_MORE 3u
@@ -36,6 +38,25 @@ static bool is_cancelled(const struct load *load)
 static void wait_a_moment(const struct load *load)
 {
 	load->options->wait(load->options->context);
+}
+
+/* Whether the index for the file's items could need memory that they need themselves. */
+static bool is_limited(const struct snapshot_load_options *options)
+{
+	struct room room;
+
+	dataplane_room(options->dataplane, DATAPLANE_ANY_PARTITION, &room);
+	return options->is_limited ||
+	       room.spare_bytes / ITEM_MEMORY_INDEX_FACTOR_MAX < options->reader->head.memory;
+}
+
+/* What a store has held must fit again, so its items may take the node's reserve and margin during the load. */
+static void set_loading(const struct load *load, bool is_loading)
+{
+	while (!load->options->is_evicting &&
+	       !dataplane_set_loading(load->options->dataplane, is_loading) &&
+	       __atomic_load_n(load->options->signal, __ATOMIC_RELAXED) == 0)
+		wait_a_moment(load);
 }
 
 static void submit(const struct load *load, struct partition_command *command)
@@ -281,6 +302,20 @@ static uint32_t count_items(const struct record *records, uint32_t record_count)
 	return count;
 }
 
+static enum snapshot_outcome refuse_items(struct load *load)
+{
+	const bool is_near_limit = is_limited(load->options);
+	struct room room;
+
+	dataplane_room(load->options->dataplane, DATAPLANE_ANY_PARTITION, &room);
+	return fail(load, SNAPSHOT_NONE,
+		    "its items do not fit into %s%s: only %" PRIu64
+		    " did, so raise that. They took %" PRIu64 " MiB when they were saved",
+		    room_limit_option(is_near_limit ? room.process_limit : ROOM_MEMORY),
+		    is_near_limit ? ", or storage.memory if that is set" : "", load->loaded->items,
+		    (load->options->reader->head.memory >> 20) + 1);
+}
+
 static enum snapshot_outcome wait_for_block(struct load *load, struct block *block)
 {
 	const struct partition_command *command = &block->command;
@@ -301,12 +336,7 @@ static enum snapshot_outcome wait_for_block(struct load *load, struct block *blo
 	block->record_count = 0;
 	if (load->options->is_evicting)
 		return SNAPSHOT_GOOD;
-	return fail(load, SNAPSHOT_NONE,
-		    "its items do not fit into %s: only %" PRIu64
-		    " did, so raise that. They took %" PRIu64 " MiB when they were saved",
-		    load->options->is_limited ? "node.memory_max, or storage.memory if that is set"
-					      : "storage.memory",
-		    load->loaded->items, (load->options->reader->head.memory >> 20) + 1);
+	return refuse_items(load);
 }
 
 static enum snapshot_outcome load_section(struct load *load, struct block *block)
@@ -466,10 +496,11 @@ static void announce_items(struct load *load)
 	const uint32_t worker_count = dataplane_worker_count(options->dataplane);
 	const struct snapshot_info *info = options->info;
 	uint64_t entries[WORKER_COUNT_MAX] = { 0 }, total = 0;
+	const bool is_near_limit = is_limited(options);
 
-	for (uint32_t i = 0; i < info->row_count && !options->is_limited; i++)
+	for (uint32_t i = 0; i < info->row_count && !is_near_limit; i++)
 		entries[info->rows[i].partition % worker_count] += info->rows[i].items;
-	if (options->is_limited && !options->is_evicting)
+	if (is_near_limit && !options->is_evicting)
 		count_ahead(load, entries, worker_count);
 	for (uint32_t i = 0; i < worker_count; i++)
 		total += entries[i];
@@ -524,7 +555,9 @@ enum snapshot_outcome snapshot_load(const struct snapshot_load_options *options,
 	load->loaded = loaded;
 	for (uint32_t i = 0; i < options->info->row_count; i++)
 		load->rows[options->info->rows[i].partition] = &options->info->rows[i];
+	set_loading(load, true);
 	outcome = run(load);
+	set_loading(load, false);
 	for (uint32_t i = 0; i < BLOCK_COUNT; i++)
 		load_free_block(&load->blocks[i]);
 	free(load);

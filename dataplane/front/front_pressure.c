@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Keeps the clients of a cache from filling buffers faster than eviction makes room for them.
+/* Keeps clients from filling buffers beyond the node's margin, or faster than a cache can evict.
  *
  * Buffers grow with the bytes that a front reads and writes. So each measurement of memory_gauge.h
  * lets it move its share of the room, and then it needs another. It measures by itself if the
@@ -19,6 +19,8 @@
 #define SHORT_ALLOWANCE_SIZE 65536
 /* A front measures by itself when so many of its looks in a row have found no new measurement. */
 #define STALE_LOOKS_MAX 4u
+/* While the node is far from its limits, only one in so many looks counts. */
+#define AMPLE_LOOKS 64u
 #define SHORT_MS_MAX 1000u
 #define OVER_STALLED_MS 20u
 /* A connection takes about so much of the heap beside its buffers, most of it for TLS. */
@@ -70,6 +72,9 @@ void front_pressure_look(struct front *front)
 	if (!pressure->has_worked && !pressure->is_short)
 		return;
 	pressure->has_worked = false;
+	if (!pressure->is_short && memory_gauge_is_ample(front->node->gauge) &&
+	    ++pressure->ample_looks % AMPLE_LOOKS != 0)
+		return;
 	reading = memory_gauge_ask(front->node->gauge);
 	if (reading.serial != pressure->serial)
 		take_reading(front, reading);

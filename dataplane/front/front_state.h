@@ -130,6 +130,7 @@ struct front_pressure {
 	bool has_worked;
 	bool is_short;
 	uint32_t stale_looks;
+	uint32_t ample_looks;
 	/* The last reading had this serial, and was taken at this time. */
 	uint64_t serial;
 	uint64_t read_ms;

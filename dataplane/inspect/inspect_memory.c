@@ -43,6 +43,20 @@ bool dataplane_sweeps_shelves(const struct dataplane *dp)
 	return false;
 }
 
+struct memory_limit dataplane_memory_limit(const struct dataplane *dp)
+{
+	return dp->gauge ? memory_gauge_limit(dp->gauge) : (struct memory_limit){ 0 };
+}
+
+static enum room_limit process_limit(const struct dataplane *dp)
+{
+	static const enum room_limit limits[] = { [LIMIT_OF_PROCESS] = ROOM_PROCESS,
+						  [LIMIT_OF_GROUP] = ROOM_GROUP,
+						  [LIMIT_OF_MACHINE] = ROOM_MACHINE };
+
+	return limits[dataplane_memory_limit(dp).kind];
+}
+
 void dataplane_room(const struct dataplane *dp, uint32_t partition, struct room *room)
 {
 	struct shard *shards[WORKER_COUNT_MAX];
@@ -53,6 +67,7 @@ void dataplane_room(const struct dataplane *dp, uint32_t partition, struct room 
 		   partition == DATAPLANE_ANY_PARTITION ? NULL
 							: shards[dp->shared->worker_of[partition]],
 		   room);
+	room->process_limit = process_limit(dp);
 }
 
 struct room_need dataplane_room_needed(const struct dataplane *dp, uint32_t partition)
@@ -65,9 +80,12 @@ struct room_need dataplane_room_needed(const struct dataplane *dp, uint32_t part
 
 enum room_limit dataplane_find_limit(const struct dataplane *dp)
 {
+	const enum room_limit kind = process_limit(dp);
 	enum room_limit limit = ROOM_NO_LIMIT;
 
 	for (uint32_t i = 0; i < dp->options.worker_count && limit == ROOM_NO_LIMIT; i++)
 		limit = shard_find_limit(dp->workers[i].shard, ROOM_FOR_WRITES);
+	if ((limit == ROOM_PROCESS || limit == ROOM_INDEX) && kind != ROOM_PROCESS)
+		return kind;
 	return limit;
 }

@@ -52,4 +52,7 @@ struct room_need dataplane_room_needed(const struct dataplane *dataplane, uint32
  */
 enum room_limit dataplane_find_limit(const struct dataplane *dataplane);
 
+/* Returns the limit of the whole process that the node is nearest to. Its size is 0 if none is known. */
+struct memory_limit dataplane_memory_limit(const struct dataplane *dataplane);
+
 #endif

@@ -48,7 +48,7 @@ static void account(const struct core *core, uint32_t stream_count)
 	if (bytes > replication->borrowed_bytes) {
 		item_memory_borrow_anyway(memory, bytes - replication->borrowed_bytes);
 	} else if (bytes < replication->borrowed_bytes) {
-		if (item_memory_spare_bytes(memory) != SIZE_MAX)
+		if (item_memory_is_tight(memory))
 			malloc_trim(0);
 		item_memory_repay(memory, replication->borrowed_bytes - bytes);
 	}

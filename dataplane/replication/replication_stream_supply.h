@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Makes and frees the memory of a worker's streams, and keeps it within node.memory_max.
+/* Makes and frees the memory of a worker's streams, and keeps it within the node's limit.
  *
  * Thread safety: the housekeeping thread runs this.
  */

@@ -104,6 +104,9 @@ static int take_memory(struct index *index)
 
 	if (spare->changes == CHANGES_MAX)
 		return -EBUSY;
+	if (spare->is_growth_barred && !index->is_smaller &&
+	    !__atomic_load_n(&index->is_urgent, __ATOMIC_RELAXED))
+		return -ENOMEM;
 	if (!spare->user && fits_spare &&
 	    (index->is_smaller || !item_memory_is_in_debt(index->memory)))
 		spare->user = index;

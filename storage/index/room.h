@@ -19,10 +19,12 @@ enum room_limit {
 	ROOM_PROCESS = 2, /* node.memory_max leaves items less than storage.memory */
 	ROOM_INDEX = 3,   /* node.memory_max, or the host, has no memory for a larger index */
 	ROOM_WORKER = 4,  /* a worker has as many items as its index or its slots can ever hold */
+	ROOM_GROUP = 5,   /* as ROOM_PROCESS, but the limit is that of the control group */
+	ROOM_MACHINE = 6, /* as ROOM_PROCESS, but the limit is the machine's memory */
 	ROOM_LIMIT_COUNT,
 };
 
-/* 'spare_bytes' of a node without node.memory_max. */
+/* 'spare_bytes' of a node whose limits leave room for any index. */
 #define ROOM_ANY UINT64_MAX
 
 /* All zero: nothing is known, as of a member whose record has no health. Everything fits then. */
@@ -35,6 +37,8 @@ struct room {
 	uint64_t capacity;    /* entries of the index as it is now */
 	uint64_t entries_max; /* however much memory there is */
 	bool evicts;          /* it makes room for whatever comes */
+	/* This is ROOM_GROUP or ROOM_MACHINE if the node is nearer to that limit than to node.memory_max. */
+	enum room_limit process_limit;
 };
 
 /* An entry of the index and its slot take about so many bytes, besides their table's buckets. */
@@ -97,7 +101,9 @@ enum room_limit room_first_limit(const struct room *room, enum room_use use, uin
 bool room_is_close(const struct room *earlier, const struct room *now);
 bool room_equals(const struct room *a, const struct room *b);
 
-/* For people: what the node lacks ("memory for items"), and the option to raise ("storage.memory"). */
+/* For people: what the node lacks ("memory for items"), and what to raise. That is an option
+ * ("storage.memory"), except for ROOM_GROUP and ROOM_MACHINE.
+ */
 const char *room_limit_lack(enum room_limit limit);
 const char *room_limit_option(enum room_limit limit);
 

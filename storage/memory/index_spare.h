@@ -3,6 +3,7 @@
 #ifndef STORAGE_INDEX_SPARE_H
 #define STORAGE_INDEX_SPARE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct index;
@@ -13,6 +14,7 @@ struct index_spare {
 	const struct index *largest; /* This index needs that many, and the others need fewer. */
 	const struct index *user;    /* This index is changing a table with them, or it is NULL. */
 	uint32_t changes;            /* So many indexes are changing a table, with any memory. */
+	bool is_growth_barred; /* The kernel has no memory for larger tables, whatever can be borrowed. */
 };
 
 #endif

@@ -18,6 +18,8 @@
 #define SLABS_LEAD MAPPING_HUGE_PAGE_SIZE
 /* Slabs of the overdraft: 256 MiB, for the largest values of 16 owners at once. They take address space, and no memory until they are used. */
 #define OVERDRAFT_SLABS 4096u
+/* So many of them may be used whatever the gauge says, so that a full store can overwrite its values. */
+#define OVERDRAFT_SLABS_MIN 32u
 #define SLAB_COUNT_MAX (UINT32_MAX - 1 - OVERDRAFT_SLABS) /* no number is SLAB_SET_NONE */
 #define SLABS_PER_PAGE ((uint32_t)(MAPPING_HUGE_PAGE_SIZE / ITEM_SLAB_SIZE))
 
@@ -47,6 +49,7 @@ struct item_memory {
 	uint32_t slabs_aside;     /* likewise; without those of the overdraft */
 	uint32_t slabs_unpaid;    /* likewise: they should be aside too */
 	uint32_t slabs_overdrawn; /* lent, of the overdraft */
+	uint32_t overdrawn_max;   /* written by housekeeping alone */
 
 	_Alignas(64) struct eviction_node_pace pace;
 	_Alignas(64) struct index_spare index_spare;
@@ -170,6 +173,7 @@ int item_memory_create(struct item_memory **memory_out, const struct item_memory
 		.end = (uint32_t)slab_count,
 		.top = (uint32_t)slab_count,
 		.slabs_free = (uint32_t)slab_count,
+		.overdrawn_max = OVERDRAFT_SLABS,
 		.spare_bytes = spare_bytes(options),
 		.spare_left = spare_bytes(options),
 	};
@@ -209,6 +213,7 @@ void item_memory_stats(const struct item_memory *memory, struct item_memory_stat
 		.slab_size_bytes = ITEM_SLAB_SIZE,
 		.slab_count = item_memory_slab_count(memory),
 		.slabs_free = item_memory_slabs_free(memory),
+		.slabs_overdrawn = __atomic_load_n(&memory->slabs_overdrawn, __ATOMIC_RELAXED),
 		.resident_bytes = resident - MIN(resident, discarded),
 		.huge_pages = memory->huge_pages,
 	};
@@ -257,12 +262,24 @@ struct item_slab *item_memory_overdraw(struct item_memory *memory)
 	if (slab)
 		return slab;
 	number = take_of_overdraft(memory, &memory->free);
-	if (number == SLAB_SET_NONE)
+	if (number == SLAB_SET_NONE && __atomic_load_n(&memory->slabs_overdrawn, __ATOMIC_RELAXED) <
+					       __atomic_load_n(&memory->overdrawn_max, __ATOMIC_RELAXED))
 		number = take_of_overdraft(memory, &memory->aside);
 	if (number == SLAB_SET_NONE)
 		return NULL;
 	__atomic_fetch_add(&memory->slabs_overdrawn, 1, __ATOMIC_RELAXED);
 	return &memory->slabs[number];
+}
+
+void item_memory_limit_overdraft(struct item_memory *memory, size_t more_bytes)
+{
+	const size_t count = __atomic_load_n(&memory->slabs_overdrawn, __ATOMIC_RELAXED) +
+			     more_bytes / ITEM_SLAB_SIZE;
+	const uint32_t most = (uint32_t)MIN(MAX(count, OVERDRAFT_SLABS_MIN), OVERDRAFT_SLABS);
+
+	/* The cores read this cache line for each slab. */
+	if (most != memory->overdrawn_max)
+		__atomic_store_n(&memory->overdrawn_max, most, __ATOMIC_RELAXED);
 }
 
 void item_memory_give(struct item_memory *memory, struct item_slab *slab)
@@ -517,6 +534,12 @@ int64_t item_memory_slabs_left(const struct item_memory *memory)
 size_t item_memory_spare_bytes(const struct item_memory *memory)
 {
 	return __atomic_load_n(&memory->spare_left, __ATOMIC_RELAXED);
+}
+
+bool item_memory_is_tight(const struct item_memory *memory)
+{
+	return item_memory_spare_bytes(memory) <
+	       ITEM_MEMORY_INDEX_FACTOR_MAX * bytes_of(memory->slab_count);
 }
 
 uint32_t item_memory_slabs_free(const struct item_memory *memory)

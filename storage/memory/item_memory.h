@@ -76,6 +76,7 @@ struct item_memory_stats {
 	size_t slab_size_bytes;
 	uint32_t slab_count; /* without those that are set aside for what is borrowed */
 	uint32_t slabs_free;
+	uint32_t slabs_overdrawn;
 	size_t resident_bytes; /* of slabs, lent or not, and their headers */
 	bool huge_pages; /* whether the region really is on huge pages */
 };
@@ -116,6 +117,12 @@ size_t item_memory_debt_bytes(const struct item_memory *memory);
 bool item_memory_is_in_debt(const struct item_memory *memory);
 /* What can be borrowed before slabs are set aside; SIZE_MAX = any amount. Any thread. */
 size_t item_memory_spare_bytes(const struct item_memory *memory);
+/* The index of the smallest items, with a table that is being replaced, takes less than so many times their memory. */
+#define ITEM_MEMORY_INDEX_FACTOR_MAX 2u
+/* Whether so little can be borrowed that an index might have to take slabs. Any thread. */
+bool item_memory_is_tight(const struct item_memory *memory);
+/* From now on the overdraft may grow by so much (housekeeper). It may always reach 2 MiB. */
+void item_memory_limit_overdraft(struct item_memory *memory, size_t more_bytes);
 
 /* The shards that compete for this memory share these two. */
 struct eviction_node_pace *item_memory_pace(struct item_memory *memory);

@@ -1,16 +1,24 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Measures the memory that a cache uses, and gives its items whatever the limit leaves.
+/* Measures the memory that a node uses, and gives its items whatever its limits leave.
  *
- *      |<-------------------------------- limit ---------------------------------->|
- *      | items | index | program, buffers and the kernel's share |      margin     |
- *                                                                |<- room ->| short | over
+ * A node has up to three limits, and stays within each:
  *
- * The housekeeper borrows from the items what it finds in use beside them, and eviction pays that
- * debt. The margin takes what grows meanwhile. When half of it is used, memory is short, and
- * front_pressure.c slows clients down. docs/decisions/0002-item-memory.md has the reasons.
+ *   node.memory_max     The resident memory of the process counts, and its reserved huge pages.
+ *   the machine         The resident memory of the process counts.
+ *   the control group   What the group cannot reclaim counts too, such as sockets and other
+ *                       processes. This limit may change while the node runs.
  *
- * Two figures must stay within their limits: the resident memory of the process, and what its
- * control group cannot reclaim. The second includes sockets and other processes, but no cached files.
+ *      |<------------------------------ limit ---------------------------->|
+ *      | items | index | program and buffers, at least |       margin      |     |
+ *      |       |       | the reserve                   |<- room ->| short  | over|
+ *                                                                                ^ ceiling
+ *
+ * The limit is 95 % of what the kernel allows, and the ceiling 99 %. Of node.memory_max, both are
+ * the whole. The housekeeper borrows from the items what they must not have. A cache pays that debt
+ * by eviction, and a store refuses to grow until deletes have paid it. The margin takes what grows
+ * meanwhile. When half of it is used, memory is short, and front_pressure.c slows clients down.
+ * Only the load of a snapshot and the items' overdraft may go on to the ceiling.
+ * docs/decisions/0002-item-memory.md has the reasons.
  *
  * Thread safety: any thread may call the functions, except where one is named.
  */
@@ -21,21 +29,33 @@
 #include <stdint.h>
 
 #include "storage/base/bell.h"
+#include "storage/memory/memory_figures.h"
 
 struct item_memory;
 struct memory_gauge;
 
 struct memory_gauge_options {
-	/* The process may have so much resident memory. 0 means that the node has no gauge. */
-	uint64_t limit_bytes;
+	/* This is node.memory_max, or 0. A node needs one of these two to have a gauge. */
+	uint64_t process_bytes;
+	/* The machine has so much memory beside its reserved huge pages. 0 means that it is unknown. */
+	uint64_t machine_bytes;
+	/* The gauge copies these. */
+	struct memory_groups groups;
+	/* The next two were chosen for this limit. They shrink under a much lower one. */
+	uint64_t planned_bytes;
 	uint64_t margin_bytes;
-	/* The control group may be charged so much. 0 means that it has no limit. */
-	uint64_t group_bytes;
-	/* This is the folder of that group, of version 1 or 2. Files that it lacks count as 0. */
-	const char *group_folder;
-	/* Tests name a file here that stands for /proc/self/statm. */
-	const char *statm_path;
+	uint64_t reserve_bytes;
+	/* The node cannot evict to make room. */
+	bool is_store;
+	/* The items lie in reserved huge pages, and a group is charged for those. */
+	bool has_huge_pages;
+	bool groups_count_huge_pages;
+	/* Tests name a folder here that stands for /proc/self. */
+	const char *process_folder;
 };
+
+/* Returns the limit that a node keeps if the kernel allows it so much. Pure. */
+uint64_t memory_gauge_share(uint64_t kernel_bytes);
 
 /* Returns 0, or -errno if the resident memory cannot be read. 'housekeeper' outlives the gauge. */
 int memory_gauge_create(struct memory_gauge **gauge, const struct memory_gauge_options *options,
@@ -57,14 +77,31 @@ struct memory_reading {
  */
 struct memory_reading memory_gauge_ask(struct memory_gauge *gauge);
 
-/* Does the same, but measures first, which takes up to four system calls. */
+/* Does the same, but measures first, which takes up to five system calls. */
 struct memory_reading memory_gauge_measure(struct memory_gauge *gauge);
+
+/* Whether the node is so far from its limits that a measurement lasts for a tenth of a second. */
+bool memory_gauge_is_ample(const struct memory_gauge *gauge);
 
 /* Says that connections have freed memory, which the heap may then give back to the kernel. */
 void memory_gauge_note_freed(struct memory_gauge *gauge);
 
-/* Whether memory has been short for so long that only an operator can help. */
-bool memory_gauge_is_exhausted(const struct memory_gauge *gauge);
+enum memory_limit_kind { LIMIT_OF_PROCESS, LIMIT_OF_GROUP, LIMIT_OF_MACHINE };
+
+struct memory_limit {
+	enum memory_limit_kind kind;
+	uint64_t bytes;
+	/* Memory has been short for so long that only an operator can help. */
+	bool is_exhausted;
+};
+
+/* Returns the limit that the node is nearest to. */
+struct memory_limit memory_gauge_limit(const struct memory_gauge *gauge);
+
+/* While a store loads its snapshot, its items may take all memory up to the ceiling. Returns
+ * whether the housekeeper has acted on that yet.
+ */
+bool memory_gauge_set_loading(struct memory_gauge *gauge, bool is_loading);
 
 /* Whether it is time for memory_gauge_settle() (housekeeper). */
 bool memory_gauge_is_due(const struct memory_gauge *gauge, uint64_t now_ms);
@@ -72,10 +109,18 @@ bool memory_gauge_is_due(const struct memory_gauge *gauge, uint64_t now_ms);
 /* Returns how long an idle node may go without a measurement, while other processes may fill its group. */
 uint64_t memory_gauge_patience_ms(const struct memory_gauge *gauge);
 
-/* Measures, and borrows from 'memory' or repays it (housekeeper). 'covered_bytes' are in use beside
- * the slabs, but others have borrowed them already. Returns whether the loan has changed.
+/* This is what others have borrowed from the items. */
+struct memory_borrowers {
+	/* So many bytes are in use beside the slabs. */
+	uint64_t used_bytes;
+	/* The index takes so many more when its present tables fill. It matters only on huge pages. */
+	uint64_t promised_bytes;
+};
+
+/* Measures, and borrows from 'memory' or repays it (housekeeper). Returns whether the items have
+ * got more or less memory.
  */
 bool memory_gauge_settle(struct memory_gauge *gauge, struct item_memory *memory,
-			 uint64_t covered_bytes, uint64_t now_ms);
+			 struct memory_borrowers borrowers, uint64_t now_ms);
 
 #endif

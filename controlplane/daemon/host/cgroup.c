@@ -2,6 +2,7 @@
 /* Finds the process' groups in each mounted hierarchy, and walks up. */
 #include "controlplane/daemon/host/cgroup.h"
 
+#include <argz.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdbool.h>
@@ -25,7 +26,9 @@ struct reading {
 	char huge_size[16];                   /* "2MB" */
 	const struct controller *controllers; /* terminated by a NULL name */
 	double throttled_s;
-	char memory_folder[PATH_MAX];
+	const struct hierarchy *hierarchy; /* whose groups are being read */
+	struct memory_groups groups;
+	bool lacks_memory; /* for those */
 };
 
 /* What is read in each group of a controller. */
@@ -132,13 +135,17 @@ static void lower_cpu(uint64_t *limit, uint64_t quota, uint64_t period)
 
 static void read_memory(struct reading *r, const char *group)
 {
-	const uint64_t before = r->limits->memory_bytes;
+	const uint64_t limit = memory_figures_group_limit(group);
 
-	lower(&r->limits->memory_bytes, group, "memory.max");
-	lower(&r->limits->memory_bytes, group, "memory.high");
-	lower(&r->limits->memory_bytes, group, "memory.limit_in_bytes");
-	if (r->limits->memory_bytes < before)
-		snprintf(r->memory_folder, PATH_MAX, "%.*s", PATH_MAX - 1, group);
+	if (limit < r->limits->memory_bytes)
+		r->limits->memory_bytes = limit;
+	r->limits->counts_huge_pages |=
+		has_word(r->hierarchy->options, "memory_hugetlb_accounting");
+}
+
+static void note_group(struct reading *r, const char *group)
+{
+	r->lacks_memory |= argz_add(&r->groups.folders, &r->groups.size, group) != 0;
 }
 
 static void read_cpu(struct reading *r, const char *group)
@@ -211,10 +218,12 @@ static void read_groups(struct reading *r, const struct hierarchy *hierarchy,
 
 static void read_hierarchy(struct reading *r, const struct hierarchy *hierarchy)
 {
+	r->hierarchy = hierarchy;
 	for (const struct controller *controller = r->controllers; controller->name; controller++) {
 		if (hierarchy->is_v2 || has_word(hierarchy->options, controller->name))
 			read_groups(r, hierarchy, controller);
 	}
+	r->hierarchy = NULL;
 }
 
 static void name_size(char *text, size_t size, uint64_t bytes)
@@ -254,20 +263,19 @@ void cgroup_limits_read(struct cgroup_limits *limits, const char *root, uint64_t
 	};
 	struct reading r = { .limits = limits, .root = root, .controllers = controllers };
 
-	*limits = (struct cgroup_limits){ UINT64_MAX, UINT64_MAX, UINT64_MAX };
+	*limits = (struct cgroup_limits){ UINT64_MAX, UINT64_MAX, UINT64_MAX, false };
 	name_size(r.huge_size, sizeof(r.huge_size), huge_page_bytes);
 	read_mounted(&r);
 }
 
-void cgroup_memory_folder(const char *root, char folder[PATH_MAX])
+bool cgroup_memory_groups(struct memory_groups *groups, const char *root)
 {
-	static const struct controller controllers[] = { { "memory", read_memory },
-							 { NULL, NULL } };
-	struct cgroup_limits limits = { .memory_bytes = UINT64_MAX };
-	struct reading r = { .limits = &limits, .root = root, .controllers = controllers };
+	static const struct controller controllers[] = { { "memory", note_group }, { NULL, NULL } };
+	struct reading r = { .root = root, .controllers = controllers };
 
 	read_mounted(&r);
-	memcpy(folder, r.memory_folder, PATH_MAX);
+	*groups = r.groups;
+	return !r.lacks_memory;
 }
 
 double cgroup_throttled_s(const char *root)

@@ -7,35 +7,24 @@
 #include "controlplane/daemon/host/dataplane_options.h"
 #include "controlplane/daemon/host/eal.h"
 #include "controlplane/daemon/host/memory_plan.h"
+#include "controlplane/daemon/host/page_plan.h"
 #include "controlplane/daemon/host/placement.h"
 #include "dataplane/net/port.h"
 #include "dataplane/net/socket/port_buffers.h"
 #include "dataplane/net/port_wake.h"
-#include "storage/memory/item_memory.h"
 
 /* "1023," for each CPU, and "64@1023," for each worker */
 #define CPU_LIST_SIZE (5u * HOST_CPU_MAX)
 #define PINS_SIZE (8u * WORKER_COUNT_MAX + 1)
 #define MIB ((uint64_t)1 << 20)
-#define HUGE_PAGE_USUAL (2 * MIB)
 
 /* Threads of a node that are no workers: control and housekeeping. */
 #define OTHER_THREADS 2u
 #define AUTO_THREADS_MAX 16u
 
-/* What DPDK allocates beside packet buffers: rings, mailboxes, devices, the EAL itself. */
-#define DPDK_MIB_BASE 64u
-#define DPDK_MIB_PER_WORKER 16u
-/* Enough where no NIC or other process takes part. */
+/* DPDK needs only so much where no NIC or other process takes part. */
 #define LAZY_MIB_BASE 6u
 #define LAZY_MIB_PER_WORKER 2u
-
-/* Packet buffers of one worker: those in both rings of its queue, and those it holds. */
-#define BUFFERS_HELD_MAX 2048u
-#define BUFFER_OVERHEAD_MIN 256u
-#define BUFFER_OVERHEAD_MAX 768u /* bytes: headers of the buffer, headroom, link layer */
-#define BUFFER_DATA_MIN 2048u
-#define BUFFER_ROUNDING_MAX 1024u
 
 /* One plan being made. */
 struct planning {
@@ -66,30 +55,6 @@ __attribute__((format(printf, 2, 3))) static void add(struct eal_plan *plan, con
 	plan->argv[plan->argc++] = at;
 }
 
-/* Bytes of packet that a buffer has room for; those for a NIC are rounded up. */
-static uint64_t buffer_data(const struct options *options)
-{
-	struct port_options port;
-	uint64_t size;
-
-	port_options_make(&port, options);
-	size = RTE_MAX(port_mtu_max(&port), BUFFER_DATA_MIN);
-	return options->port_kind == PORT_PCI && size > BUFFER_DATA_MIN ? size + BUFFER_ROUNDING_MAX
-									: size;
-}
-
-/* Memory for DPDK. Without huge pages it is address space until it is used, so it may be generous. */
-static uint64_t dpdk_bytes(const struct options *options)
-{
-	uint64_t ring = options->port_ring_size ? options->port_ring_size : PORT_RING_SIZE_DEFAULT;
-	uint64_t data = buffer_data(options);
-	uint64_t buffers = (2 * ring + BUFFERS_HELD_MAX) * (data + BUFFER_OVERHEAD_MAX);
-	uint32_t cores = options->data_workers + options_tcp_threads(options);
-
-	return DPDK_MIB_BASE * MIB +
-	       cores * (DPDK_MIB_PER_WORKER * MIB + (buffers + MIB - 1) / MIB * MIB);
-}
-
 /* Without huge pages. DPDK keeps 48 bytes for each page, used or not. A lazy pool has memory of its own. */
 static uint64_t dpdk_heap_mib(const struct options *options)
 {
@@ -97,7 +62,7 @@ static uint64_t dpdk_heap_mib(const struct options *options)
 
 	if (options_has_sockets(options) || port_buffers_are_lazy((enum port_kind)options->port_kind))
 		return LAZY_MIB_BASE + cores * LAZY_MIB_PER_WORKER;
-	return dpdk_bytes(options) / MIB;
+	return page_plan_dpdk_bytes(options) / MIB;
 }
 
 /* Whether data.idle is auto, and finds a CPU for each thread. */
@@ -179,28 +144,17 @@ static void check_cores(struct planning *p)
 	}
 }
 
-/* Items and DPDK share no page: with large ones that counts. */
-static uint64_t huge_pages_for(const struct options *options, uint64_t page)
-{
-	uint64_t dpdk = dpdk_bytes(options);
-
-	if (page == 0)
-		return 0;
-	if (page <= HUGE_PAGE_USUAL)
-		return (options->storage_memory + dpdk + page - 1) / page;
-	return item_memory_size(options->storage_memory, page) / page + (dpdk + page - 1) / page;
-}
-
 enum fit { FITS_NOWHERE, FITS_MEMORY, FITS_HUGE_PAGES };
 
 static enum fit fit_of(const struct options *options, const struct host *host)
 {
-	if (host->huge_page_bytes && options->storage_huge_pages != OPTION_SWITCH_OFF &&
-	    huge_pages_for(options, host->huge_page_bytes) <= host->huge_pages_free)
+	if (page_plan_gets_huge_pages(options, host))
 		return FITS_HUGE_PAGES;
 	if (memory_plan_needs_huge_pages(options))
 		return FITS_NOWHERE;
-	return options->storage_memory + dpdk_bytes(options) <= host->memory_bytes ? FITS_MEMORY
+	if (!options_origin(options, "storage.memory").source)
+		return FITS_MEMORY;
+	return options->storage_memory + page_plan_dpdk_bytes(options) <= host->memory_bytes ? FITS_MEMORY
 										   : FITS_NOWHERE;
 }
 
@@ -230,36 +184,37 @@ void eal_plan_add_threads(struct options *options, const struct host *host)
 		options->tcp_threads_added--;
 }
 
-/* Each slab has a header. Reserved huge pages count whole: the last one of the items, and that of DPDK. */
-static void plan_limit(struct planning *p)
+/* Reserved huge pages count whole: the last one of the items, and that of DPDK. */
+static void check_huge_pages_in_limit(struct planning *p)
 {
-	uint64_t limit = p->options->node_memory_max;
-	uint64_t taken = memory_plan_reserve(p->options) +
-			 limit / ITEM_SLAB_SIZE * sizeof(struct item_slab) +
-			 (p->plan->huge_pages ? 2 * p->plan->huge_page_bytes : 0);
+	const uint64_t taken = memory_plan_reserve(p->options) + 2 * p->plan->huge_page_bytes;
 
-	p->plan->shared_bytes = limit > taken ? limit - taken : 0;
-	if (p->plan->huge_pages && p->plan->shared_bytes < p->options->storage_memory / 2) {
-		options_mistake(p->options, p->errors, "node.memory_max",
-				"huge pages of %" PRIu64 " MiB leave too little of it for items: "
-				"raise the limit by two of them, or set storage.huge_pages=off",
-				p->plan->huge_page_bytes / MIB);
-		p->mistakes++;
-	}
-	if (p->plan->huge_pages || !p->host->memory_bytes || limit <= p->host->memory_bytes)
+	if (p->options->node_memory_max >= taken + RTE_MIN(p->options->storage_memory,
+							   p->options->node_memory_max) / 4)
 		return;
 	options_mistake(p->options, p->errors, "node.memory_max",
-			"this %s has only %" PRIu64 " MiB of memory: expected at most that",
-			p->host->memory_is_limited ? "container or control group" : "machine",
-			p->host->memory_bytes / MIB);
+			"huge pages of %" PRIu64 " MiB leave too little of it for items: "
+			"raise the limit by two of them, or set storage.huge_pages=off",
+			p->plan->huge_page_bytes / MIB);
+	p->mistakes++;
+}
+
+static void refuse_huge_pages_beyond_group(struct planning *p)
+{
+	options_mistake(p->options, p->errors, "storage.huge_pages",
+			"this host counts huge pages against the memory limit of the container or "
+			"control group, which is %" PRIu64 " MiB, and this node needs %" PRIu64
+			" MiB of them: add those to the limit, or lower storage.memory",
+			p->host->memory_bytes / MIB,
+			p->plan->huge_pages_needed * p->plan->huge_page_bytes / MIB);
 	p->mistakes++;
 }
 
 static void plan_memory(struct planning *p)
 {
-	uint64_t wanted = p->options->storage_memory + dpdk_bytes(p->options);
+	uint64_t wanted = p->options->storage_memory + page_plan_dpdk_bytes(p->options);
 	uint64_t page = p->host->huge_page_bytes;
-	uint64_t pages = huge_pages_for(p->options, page);
+	uint64_t pages = page_plan_huge_pages(p->options, page);
 	bool is_enough = page && p->host->huge_pages_free >= pages;
 
 	p->plan->huge_page_bytes = page;
@@ -270,42 +225,33 @@ static void plan_memory(struct planning *p)
 				": run scripts/godwit-setup hugepages %" PRIu64
 				"%s, or lower storage.memory",
 				pages, p->host->huge_pages_free, pages,
-				page > HUGE_PAGE_USUAL ? " --size 1G" : "");
+				page > PAGE_PLAN_USUAL_SIZE ? " --size 1G" : "");
 		p->mistakes++;
 		return;
 	}
-	p->plan->huge_pages = is_enough && p->options->storage_huge_pages != OPTION_SWITCH_OFF;
-	if (p->options->node_memory_max)
-		plan_limit(p);
-	if (p->plan->huge_pages || p->options->node_memory_max)
+	p->plan->huge_pages = page_plan_gets_huge_pages(p->options, p->host);
+	if (memory_plan_needs_huge_pages(p->options) && !page_plan_fits_group(p->options, p->host))
+		refuse_huge_pages_beyond_group(p);
+	if (p->plan->huge_pages && p->options->node_memory_max)
+		check_huge_pages_in_limit(p);
+	/* A size that the whole machine cannot hold is more likely a typing error than an upper bound. */
+	if (p->plan->huge_pages || p->options->node_memory_max || p->host->memory_is_limited ||
+	    !options_origin(p->options, "storage.memory").source)
 		return;
 	if (p->host->memory_bytes && wanted > p->host->memory_bytes) {
-		options_mistake(
-			p->options, p->errors, "storage.memory",
-			"this %s has %" PRIu64 " MiB of memory; %" PRIu64
-			" MiB for items and %" PRIu64 " MiB for packets are more%s",
-			p->host->memory_is_limited ? "container or control group" : "machine",
-			p->host->memory_bytes / MIB, p->options->storage_memory / MIB,
-			dpdk_bytes(p->options) / MIB,
-			p->host->memory_is_limited ? ": lower storage.memory, or raise the limit"
-						   : "");
+		options_mistake(p->options, p->errors, "storage.memory",
+				"this machine has %" PRIu64 " MiB of memory; %" PRIu64
+				" MiB for items and %" PRIu64 " MiB for packets are more",
+				p->host->memory_bytes / MIB, p->options->storage_memory / MIB,
+				page_plan_dpdk_bytes(p->options) / MIB);
 		p->mistakes++;
 	}
-}
-
-/* What the kernel locks at least: the packet buffers of each worker. */
-static uint64_t locked_bytes(const struct options *options)
-{
-	uint64_t ring = options->port_ring_size ? options->port_ring_size : PORT_RING_SIZE_DEFAULT;
-	uint64_t data = options->data_mtu > BUFFER_DATA_MIN ? options->data_mtu : BUFFER_DATA_MIN;
-
-	return options->data_workers * (2 * ring + BUFFERS_HELD_MAX) * (data + BUFFER_OVERHEAD_MIN);
 }
 
 /* DPDK's drivers say no more than that something failed. */
 static void check_lock_limit(struct planning *p)
 {
-	uint64_t needed = locked_bytes(p->options);
+	uint64_t needed = page_plan_locked_bytes(p->options);
 
 	if (!p->host->nic_locks_memory || p->host->lockable_bytes == 0 ||
 	    p->host->lockable_bytes >= needed)

@@ -9,8 +9,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
+#include <sys/sysinfo.h>
 #include <unistd.h>
 
 #include "dataplane/net/host/port_kernel.h"
@@ -38,6 +40,7 @@ void host_read_meminfo(struct host *host, const char *meminfo)
 	uint64_t promised = meminfo_number(meminfo, "HugePages_Rsvd");
 
 	host->memory_bytes = meminfo_number(meminfo, "MemTotal") * 1024;
+	host->machine_bytes = host->memory_bytes;
 	host->huge_page_bytes = meminfo_number(meminfo, "Hugepagesize") * 1024;
 	host->huge_pages_free = free > promised ? free - promised : 0;
 }
@@ -252,7 +255,9 @@ void host_prefer_node(int node)
 
 void host_apply_limits(struct host *host, const struct cgroup_limits *limits)
 {
-	host->memory_is_limited = limits->memory_bytes < host->memory_bytes;
+	host->groups_count_huge_pages = limits->counts_huge_pages;
+	/* MemTotal is in whole KiB, and a limit in whole pages, so equal ones compare equal. */
+	host->memory_is_limited = limits->memory_bytes <= host->memory_bytes;
 	if (host->memory_is_limited)
 		host->memory_bytes = limits->memory_bytes;
 	if (host->huge_page_bytes &&
@@ -265,6 +270,19 @@ void host_apply_limits(struct host *host, const struct cgroup_limits *limits)
 uint32_t host_cpu_time(const struct host *host)
 {
 	return host->cpu_limit_percent ? host->cpu_limit_percent / 100 : host->cpu_count;
+}
+
+/* LXC shows the container's limit as MemTotal, but the huge pages of the whole machine. So those are
+ * taken from the kernel's own total.
+ */
+static void leave_out_huge_pages(struct host *host, const char *meminfo)
+{
+	const uint64_t reserved = meminfo_number(meminfo, "Hugetlb") * 1024;
+	struct sysinfo info;
+
+	if (sysinfo(&info) == 0 && (uint64_t)info.totalram * info.mem_unit > reserved)
+		host->machine_bytes = MIN(host->machine_bytes,
+					  (uint64_t)info.totalram * info.mem_unit - reserved);
 }
 
 void host_read(struct host *host)
@@ -283,6 +301,7 @@ void host_read(struct host *host)
 	meminfo[fread(meminfo, 1, sizeof(meminfo) - 1, file)] = '\0';
 	fclose(file);
 	host_read_meminfo(host, meminfo);
+	leave_out_huge_pages(host, meminfo);
 	host_read_huge_pages(host, "");
 	cgroup_limits_read(&limits, "", host->huge_page_bytes);
 	host_apply_limits(host, &limits);

@@ -28,7 +28,9 @@ struct host {
 	uint64_t lockable_bytes;    /* ... of which this process may have so much; 0 = no limit */
 	uint32_t cpu_limit_percent; /* of one CPU's time, by control groups; 0 = no limit */
 	uint64_t memory_bytes;      /* that this process may use */
-	bool memory_is_limited;     /* by control groups: the machine has more */
+	bool memory_is_limited; /* by control groups; LXC shows their limit as the machine's memory */
+	uint64_t machine_bytes;       /* of the machine, without its reserved huge pages */
+	bool groups_count_huge_pages; /* against their limit of memory */
 	uint64_t
 		huge_page_bytes; /* of one page, of the size that most memory is reserved in; 0 = the kernel has none */
 	uint64_t huge_pages_free; /* neither used nor promised to anyone */

@@ -12,6 +12,7 @@
 
 static struct gauge_files files;
 static uint32_t trim_count;
+static uint32_t promised_mib;
 
 /* This replaces the function of the C library. */
 int malloc_trim(size_t pad)
@@ -69,7 +70,7 @@ static void version_1_has_files_for_the_kernel(void)
 	CU_ASSERT_EQUAL(room_mib(), 150 - (64 + 8 + 4 + 16));
 	/* So much can only be the cached names of files. */
 	gauge_files_put(&files, "memory.kmem.usage_in_bytes", "104857600\n");
-	CU_ASSERT_EQUAL(room_mib(), 150 - (64 + 8 + 10 + 16));
+	CU_ASSERT_EQUAL(room_mib(), 150 - (64 + 8 + 11 + 16));
 	gauge_files_close(&files);
 }
 
@@ -102,7 +103,7 @@ static void an_idle_node_measures_more_often_the_fuller_its_group_is(void)
 
 static void a_gauge_needs_the_resident_size(void)
 {
-	const struct memory_gauge_options options = { .limit_bytes = 1, .statm_path = "/no/statm" };
+	const struct memory_gauge_options options = { .process_bytes = 1, .process_folder = "/no" };
 
 	CU_ASSERT_EQUAL(memory_gauge_create(&files.gauge, &options, &files.bell), -ENOENT);
 }
@@ -113,7 +114,10 @@ static uint32_t settle(struct item_memory *memory, uint32_t resident_mib, uint32
 {
 	gauge_files_set_resident(&files, resident_mib);
 	CU_ASSERT(memory_gauge_is_due(files.gauge, now_ms));
-	memory_gauge_settle(files.gauge, memory, GAUGE_MIB(covered_mib), now_ms);
+	memory_gauge_settle(
+		files.gauge, memory,
+		(struct memory_borrowers){ GAUGE_MIB(covered_mib), GAUGE_MIB(promised_mib) },
+		now_ms);
 	CU_ASSERT_FALSE(memory_gauge_is_due(files.gauge, now_ms + 1));
 	return item_memory_slab_count(memory) / ((1u << 20) / ITEM_SLAB_SIZE);
 }
@@ -164,18 +168,18 @@ static void other_processes_delay_clients_only_for_a_while(void)
 	settle(memory, 16, 0, 1000);
 	gauge_files_put(&files, "memory.stat", "active_anon 125829120\n");
 	settle(memory, 16, 0, 10000);
-	CU_ASSERT(room_mib() == -30 && !memory_gauge_is_exhausted(files.gauge));
+	CU_ASSERT(room_mib() == -30 && !memory_gauge_limit(files.gauge).is_exhausted);
 	CU_ASSERT_EQUAL(settle(memory, 16, 0, 11000), SHARED_MIB / 8);
-	CU_ASSERT(room_mib() == 10 && memory_gauge_is_exhausted(files.gauge));
+	CU_ASSERT(room_mib() == 10 && memory_gauge_limit(files.gauge).is_exhausted);
 	/* A crowd is still slowed down. */
 	gauge_files_put(&files, "memory.stat", "active_anon 125829120\nsock 15728640\n");
 	CU_ASSERT_EQUAL(room_mib(), -5);
 	gauge_files_put(&files, "memory.stat", "active_anon 83886080\n");
 	settle(memory, 16, 0, 12000);
-	CU_ASSERT(room_mib() == 10 && !memory_gauge_is_exhausted(files.gauge));
+	CU_ASSERT(room_mib() == 10 && !memory_gauge_limit(files.gauge).is_exhausted);
 	/* The memory of the process itself is never excused. */
 	settle(memory, 95, 0, 30000);
-	CU_ASSERT(room_mib() == -5 && memory_gauge_is_exhausted(files.gauge));
+	CU_ASSERT(room_mib() == -5 && memory_gauge_limit(files.gauge).is_exhausted);
 	item_memory_destroy(memory);
 	gauge_files_close(&files);
 }
@@ -198,6 +202,156 @@ static void the_heap_is_trimmed_once_after_connections_have_freed_memory(void)
 	gauge_files_close(&files);
 }
 
+/* ---- the kernel's limits ---- */
+
+#define SLABS_PER_MIB ((1u << 20) / ITEM_SLAB_SIZE)
+
+static struct item_slab *slabs[400 * SLABS_PER_MIB];
+static uint32_t slab_count;
+
+/* Opens the gauge of a node without node.memory_max on a machine of 8 GiB, and returns 256 MiB for its items. */
+static struct item_memory *open_in_group(struct memory_gauge_options options, uint32_t group_mib)
+{
+	const struct item_memory_options items = { .limit_bytes = GAUGE_MIB(256),
+						   .shared_bytes = GAUGE_MIB(8192) };
+	struct item_memory *memory;
+
+	options.machine_bytes = options.machine_bytes ?: GAUGE_MIB(8192);
+	gauge_files_open_as(&files, options, group_mib,
+			    (const char *const[]){ "memory.stat", "status", NULL });
+	CU_ASSERT_FATAL(item_memory_create(&memory, &items) == 0);
+	return memory;
+}
+
+/* Takes slabs until that function has no more, and returns the MiB of all that are taken. */
+static uint32_t take_all(struct item_memory *memory,
+			 struct item_slab *(*take)(struct item_memory *))
+{
+	while (slab_count < sizeof(slabs) / sizeof(slabs[0]) && (slabs[slab_count] = take(memory)))
+		slab_count++;
+	return slab_count / SLABS_PER_MIB;
+}
+
+static void close_in_group(struct item_memory *memory)
+{
+	while (slab_count > 0)
+		item_memory_give(memory, slabs[--slab_count]);
+	item_memory_destroy(memory);
+	gauge_files_close(&files);
+}
+
+static const struct memory_gauge_options store = { .is_store = true };
+
+static void the_items_follow_the_limit_of_the_group(void)
+{
+	struct item_memory *memory = open_in_group(store, 0);
+
+	CU_ASSERT_EQUAL(settle(memory, 16, 0, 1000), 256);
+	CU_ASSERT(memory_gauge_is_ample(files.gauge) && !item_memory_is_tight(memory));
+	CU_ASSERT_EQUAL(memory_gauge_limit(files.gauge).kind, LIMIT_OF_MACHINE);
+	gauge_files_limit_group(&files, 100);
+	CU_ASSERT_EQUAL(settle(memory, 16, 0, 1100), SHARED_MIB);
+	CU_ASSERT_EQUAL(memory_gauge_limit(files.gauge).kind, LIMIT_OF_GROUP);
+	CU_ASSERT_EQUAL(memory_gauge_limit(files.gauge).bytes, GAUGE_MIB(100));
+	/* Under half of the planned limit, the margin is 10 MiB and the reserve 12.5. */
+	gauge_files_limit_group(&files, 50);
+	CU_ASSERT_EQUAL(settle(memory, 12, 0, 1200), 27);
+	gauge_files_limit_group(&files, 200);
+	settle(memory, 16, 0, 2000);
+	CU_ASSERT_EQUAL(settle(memory, 16, 0, 3000), 164);
+	close_in_group(memory);
+}
+
+static void a_throttling_limit_counts_too(void)
+{
+	struct item_memory *memory = open_in_group(store, 200);
+
+	gauge_files_put(&files, "memory.high", "110380000\n");
+	CU_ASSERT_EQUAL(settle(memory, 16, 0, 1000), SHARED_MIB);
+	close_in_group(memory);
+}
+
+static void only_the_process_counts_against_the_machine(void)
+{
+	struct item_memory *memory = open_in_group(
+		(struct memory_gauge_options){ .is_store = true, .machine_bytes = 110380000 }, 0);
+
+	gauge_files_put(&files, "memory.stat", "active_anon 100000000\n");
+	CU_ASSERT_EQUAL(settle(memory, 16, 0, 1000), SHARED_MIB);
+	CU_ASSERT_EQUAL(settle(memory, 26, 0, 1010), SHARED_MIB - 10);
+	close_in_group(memory);
+}
+
+/* The ceiling of that group is 104 MiB. */
+static void a_load_may_fill_the_group_and_clients_are_served_afterwards(void)
+{
+	struct item_memory *memory = open_in_group(store, 100);
+
+	CU_ASSERT_EQUAL(settle(memory, 10, 0, 1000), SHARED_MIB);
+	CU_ASSERT_FALSE(memory_gauge_set_loading(files.gauge, true));
+	CU_ASSERT_EQUAL(settle(memory, 10, 0, 1001), 92);
+	CU_ASSERT_TRUE(memory_gauge_set_loading(files.gauge, true));
+	CU_ASSERT_EQUAL(take_all(memory, item_memory_take), 92);
+	memory_gauge_set_loading(files.gauge, false);
+	settle(memory, 102, 0, 1002);
+	CU_ASSERT_EQUAL(item_memory_debt_bytes(memory) >> 20, 92 - SHARED_MIB);
+	CU_ASSERT(memory_gauge_ask(files.gauge).room_bytes > 0);
+	CU_ASSERT_EQUAL(memory_gauge_ask(files.gauge).over_bytes, 0);
+	gauge_files_set_resident(&files, 105);
+	CU_ASSERT(memory_gauge_measure(files.gauge).over_bytes > 0 && room_mib() < 0);
+	close_in_group(memory);
+}
+
+static void the_overdraft_ends_at_the_ceiling(void)
+{
+	struct item_memory *memory = open_in_group(store, 100);
+
+	settle(memory, 16, 0, 1000);
+	CU_ASSERT_EQUAL(take_all(memory, item_memory_take), SHARED_MIB);
+	settle(memory, 16 + SHARED_MIB, 0, 1010);
+	CU_ASSERT_EQUAL(take_all(memory, item_memory_overdraw), 104 - 16);
+	close_in_group(memory);
+}
+
+static void a_store_owes_less_than_its_overdraft_holds(void)
+{
+	struct item_memory *memory = open_in_group(store, 400);
+
+	settle(memory, 16, 0, 1000);
+	CU_ASSERT_EQUAL(take_all(memory, item_memory_take), 256);
+	gauge_files_limit_group(&files, 100);
+	settle(memory, 16 + 256, 0, 1100);
+	CU_ASSERT_EQUAL(item_memory_debt_bytes(memory) >> 20, 64);
+	close_in_group(memory);
+}
+
+static void items_on_huge_pages_leave_the_group_to_the_index(void)
+{
+	struct item_memory *memory =
+		open_in_group((struct memory_gauge_options){ .has_huge_pages = true }, 100);
+
+	gauge_files_put(&files, "status", "VmRSS:\t 1 kB\nHugetlbPages:\t  262144 kB\n");
+	CU_ASSERT_EQUAL(settle(memory, 56, 40, 1000), 256);
+	CU_ASSERT_FALSE(item_memory_index_spare(memory)->is_growth_barred);
+	promised_mib = SHARED_MIB - 40 + 1;
+	CU_ASSERT_EQUAL(settle(memory, 56, 40, 1010), 256);
+	CU_ASSERT_TRUE(item_memory_index_spare(memory)->is_growth_barred);
+	promised_mib = 0;
+	close_in_group(memory);
+}
+
+static void huge_pages_count_where_the_kernel_charges_them(void)
+{
+	struct item_memory *memory =
+		open_in_group((struct memory_gauge_options){ .has_huge_pages = true,
+							     .groups_count_huge_pages = true },
+			      100);
+
+	gauge_files_put(&files, "status", "VmRSS:\t 1 kB\nHugetlbPages:\t   20480 kB\n");
+	CU_ASSERT_EQUAL(settle(memory, 16, 0, 1000), SHARED_MIB - 20);
+	close_in_group(memory);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -211,6 +365,14 @@ int main(void)
 		UNIT_TEST(connections_cannot_take_the_memory_for_the_next_table),
 		UNIT_TEST(other_processes_delay_clients_only_for_a_while),
 		UNIT_TEST(the_heap_is_trimmed_once_after_connections_have_freed_memory),
+		UNIT_TEST(the_items_follow_the_limit_of_the_group),
+		UNIT_TEST(a_throttling_limit_counts_too),
+		UNIT_TEST(only_the_process_counts_against_the_machine),
+		UNIT_TEST(a_load_may_fill_the_group_and_clients_are_served_afterwards),
+		UNIT_TEST(the_overdraft_ends_at_the_ceiling),
+		UNIT_TEST(a_store_owes_less_than_its_overdraft_holds),
+		UNIT_TEST(items_on_huge_pages_leave_the_group_to_the_index),
+		UNIT_TEST(huge_pages_count_where_the_kernel_charges_them),
 		{ NULL, NULL },
 	};
 

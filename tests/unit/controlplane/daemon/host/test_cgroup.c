@@ -2,6 +2,7 @@
 /* The limits of control groups, in trees as machines and containers show them. */
 #include "controlplane/daemon/host/cgroup.h"
 
+#include <argz.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -50,7 +51,8 @@ static void put(const char *tree, const char *name, const char *text)
 
 static void the_smallest_limit_up_to_the_root_counts(void)
 {
-	char *tree = tree_create(), folder[PATH_MAX];
+	char *tree = tree_create();
+	struct memory_groups groups;
 	struct cgroup_limits limits;
 
 	put(tree, "/proc/self/mountinfo",
@@ -68,11 +70,17 @@ static void the_smallest_limit_up_to_the_root_counts(void)
 	CU_ASSERT_EQUAL(limits.memory_bytes, 300000000);
 	CU_ASSERT_EQUAL(limits.cpu_percent, 150);
 	CU_ASSERT_EQUAL(limits.huge_bytes, 8388608);
-	cgroup_memory_folder(tree, folder);
-	CU_ASSERT_STRING_EQUAL(folder + strlen(tree), "/sys/fs/cgroup/a.slice");
+	CU_ASSERT_FALSE(limits.counts_huge_pages);
+	CU_ASSERT_FATAL(cgroup_memory_groups(&groups, tree));
+	CU_ASSERT_EQUAL(argz_count(groups.folders, groups.size), 3);
+	CU_ASSERT_STRING_EQUAL(groups.folders + strlen(tree), "/sys/fs/cgroup/a.slice/b.service");
+	free(groups.folders);
+	put(tree, "/proc/self/mountinfo",
+	    "30 22 0:28 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw,memory_hugetlb_accounting\n");
 	put(tree, "/sys/fs/cgroup/a.slice/memory.max", "max\n");
 	cgroup_limits_read(&limits, tree, HUGE_PAGE);
 	CU_ASSERT_EQUAL(limits.memory_bytes, 800000000);
+	CU_ASSERT_TRUE(limits.counts_huge_pages);
 	tree_destroy(tree);
 }
 
@@ -136,10 +144,15 @@ static void the_smaller_of_machine_and_limit_counts(void)
 				    .huge_pages_free = 100 };
 	struct host host = whole;
 
-	host_apply_limits(&host, &(struct cgroup_limits){ UINT64_MAX, UINT64_MAX, UINT64_MAX });
+	host_apply_limits(&host,
+			  &(struct cgroup_limits){ UINT64_MAX, UINT64_MAX, UINT64_MAX, false });
 	CU_ASSERT_EQUAL(memcmp(&host, &whole, sizeof(whole)), 0);
 	CU_ASSERT_EQUAL(host_cpu_time(&host), 4);
-	host_apply_limits(&host, &(struct cgroup_limits){ 200 * MIB, 250, 11 * MIB });
+	/* LXC shows the limit as the machine's memory. */
+	host_apply_limits(&host,
+			  &(struct cgroup_limits){ 1000 * MIB, UINT64_MAX, UINT64_MAX, false });
+	CU_ASSERT_TRUE(host.memory_is_limited);
+	host_apply_limits(&host, &(struct cgroup_limits){ 200 * MIB, 250, 11 * MIB, false });
 	CU_ASSERT_EQUAL(host.memory_bytes, 200 * MIB);
 	CU_ASSERT_TRUE(host.memory_is_limited);
 	CU_ASSERT_EQUAL(host.huge_pages_free, 5);

@@ -31,7 +31,7 @@ static void fixture_init(struct fixture *f, uint32_t cpus, uint64_t huge_pages)
 	f->host.cpu_count = cpus;
 	for (uint32_t i = 0; i < cpus; i++)
 		f->host.cpus[i] = (uint16_t)i;
-	f->host.memory_bytes = 8 * GIB;
+	f->host.memory_bytes = f->host.machine_bytes = 8 * GIB;
 	f->host.huge_page_bytes = 2 << 20;
 	f->host.huge_pages_free = huge_pages;
 }
@@ -286,7 +286,7 @@ static void more_memory_than_the_machine_has_is_a_mistake(void)
 
 static void limits_of_a_container_count_like_a_smaller_machine(void)
 {
-	const struct cgroup_limits limits = { 200 << 20, 200, UINT64_MAX };
+	const struct cgroup_limits limits = { 200 << 20, 200, UINT64_MAX, false };
 	struct fixture f;
 
 	fixture_init(&f, 4, 0);
@@ -306,11 +306,7 @@ static void limits_of_a_container_count_like_a_smaller_machine(void)
 	host_apply_limits(&f.host, &limits);
 	plan(&f, no_extra);
 	CU_ASSERT_EQUAL(f.plan.idle, IDLE_ADAPTIVE);
-	CU_ASSERT_EQUAL(f.mistakes, 1);
-	CU_ASSERT_STRING_EQUAL(f.errors,
-			       "storage.memory: this container or control group has 200 MiB of "
-			       "memory; 1024 MiB for items and 91 MiB for packets are more: lower "
-			       "storage.memory, or raise the limit\n");
+	CU_ASSERT_EQUAL(f.mistakes, 0);
 	fixture_fini(&f);
 }
 
@@ -425,43 +421,33 @@ static void meminfo_is_understood(void)
 	CU_ASSERT_STRING_EQUAL(text, "0-2,5,7-8");
 }
 
-/* The container would be too small for the default of storage.memory. */
-static void a_limit_of_the_process_must_fit_the_machine(void)
+/* Plans the memory of a node on sockets, in a control group of 'mib' or, with 0, in none. */
+static void plan_memory(struct fixture *f, uint64_t mib, const char *const *pairs)
 {
-	for (uint32_t mib = 255; mib <= 256; mib++) {
-		struct fixture f;
-
-		fixture_init(&f, 2, 0);
-		f.host.memory_bytes = (uint64_t)mib << 20;
-		f.host.memory_is_limited = true;
-		set(&f, "node.memory_max=256M");
-		plan(&f, no_extra);
-		CU_ASSERT_EQUAL(f.mistakes, mib < 256);
-		CU_ASSERT_EQUAL(strstr(f.errors, "control group has only 255 MiB") != NULL,
-				mib < 256);
-		CU_ASSERT(f.plan.shared_bytes > 128 << 20 && f.plan.shared_bytes < 240 << 20);
-		fixture_fini(&f);
-	}
+	if (mib)
+		host_apply_limits(&f->host,
+				  &(struct cgroup_limits){ mib << 20, UINT64_MAX, UINT64_MAX,
+							   f->host.groups_count_huge_pages });
+	set(f, "data.port.kind=socket");
+	for (; *pairs; pairs++)
+		set(f, *pairs);
+	CU_ASSERT_EQUAL(options_check(&f->options, stderr), 0);
+	memory_plan_choose_limit(&f->options, &f->host);
+	CU_ASSERT_EQUAL(memory_plan_apply(&f->options, stderr), 0);
 }
 
-/* The options of a node on sockets in a control group of 'mib'; 0 = without a limit. */
+/* Returns the options of such a node on a machine of 1 TiB. */
 static struct options in_group(uint64_t mib, const char *const *pairs)
 {
 	struct fixture f;
 
 	fixture_init(&f, 2, 0);
-	if (mib)
-		host_apply_limits(&f.host,
-				  &(struct cgroup_limits){ mib << 20, UINT64_MAX, UINT64_MAX });
-	set(&f, "data.port.kind=socket");
-	for (; *pairs; pairs++)
-		set(&f, *pairs);
-	CU_ASSERT_EQUAL(options_check(&f.options, stderr), 0);
-	memory_plan_choose_limit(&f.options, &f.host);
-	CU_ASSERT_EQUAL(memory_plan_apply(&f.options, stderr), 0);
+	f.host.memory_bytes = f.host.machine_bytes = 1024 * GIB;
+	plan_memory(&f, mib, pairs);
 	return f.options;
 }
 
+#define PLAN_MEMORY(f, mib, ...) plan_memory(f, mib, (const char *const[]){ __VA_ARGS__, NULL })
 #define IN_GROUP(mib, ...) in_group(mib, (const char *const[]){ __VA_ARGS__, NULL })
 #define AUTO "node.memory_max=auto"
 #define MEMBER "cluster.listen=127.0.0.1:7800", "cluster.insecure_bus=on", "cluster.copies=2"
@@ -491,63 +477,93 @@ static void auto_takes_the_limit_of_the_control_group(void)
 	CU_ASSERT_EQUAL(IN_GROUP(256, AUTO, "storage.huge_pages=on").node_memory_max, 0);
 }
 
-static void a_member_in_a_small_group_makes_fewer_moves_at_once(void)
-{
-	const struct options small =
-		IN_GROUP(256, AUTO, MEMBER, "memcached.listen=11211", "resp.listen=6379");
+#define CACHE "storage.mode=cache"
+#define PORTS "memcached.listen=11211", "resp.listen=6379"
 
-	CU_ASSERT_EQUAL(small.migration_jobs, 1);
-	CU_ASSERT(small.storage_memory >> 20 >= 64);
-	CU_ASSERT_EQUAL(IN_GROUP(256, AUTO, MEMBER, "migration.jobs=2").migration_jobs, 2);
-	CU_ASSERT_EQUAL(IN_GROUP(4096, AUTO, MEMBER).migration_jobs, 4);
-	CU_ASSERT_EQUAL(IN_GROUP(4096, AUTO, MEMBER).migration_ring >> 20, 8);
-}
-
-static void a_cache_that_could_outgrow_its_group_is_limited_unasked(void)
+static void pools_shrink_for_a_group_that_the_node_could_fill(void)
 {
-	const struct options tight = IN_GROUP(512, "storage.mode=cache", "storage.memory=384M");
+	const struct options tight = IN_GROUP(512, "storage.memory=384M");
+	const struct options none = IN_GROUP(4096, "storage.memory=2G", "node.memory_max=none");
 	struct port_options port;
 
 	CU_ASSERT_EQUAL(tight.node_memory_max >> 20, 486);
 	CU_ASSERT_EQUAL(tight.storage_memory >> 20, 384);
-	port_options_make(&port, &tight);
+	CU_ASSERT_EQUAL(none.node_memory_max >> 20, 3891);
+	port_options_make(&port, &none);
 	CU_ASSERT_EQUAL(port.mtu_max, 0);
-	CU_ASSERT_EQUAL(IN_GROUP(2048, "storage.mode=cache").storage_memory, GIB);
-	CU_ASSERT_EQUAL(IN_GROUP(512, "storage.mode=cache", "storage.memory=64M").node_memory_max,
-			0);
-	CU_ASSERT_EQUAL(
-		IN_GROUP(512, "storage.mode=cache", "storage.memory=384M", "node.memory_max=none")
-			.node_memory_max,
-		0);
-	CU_ASSERT_EQUAL(IN_GROUP(512, "storage.memory=384M").node_memory_max, 0);
-	/* This one started without a limit, and would not with one. */
-	CU_ASSERT_EQUAL(
-		IN_GROUP(256, MEMBER, "storage.mode=cache", "storage.memory=192M").node_memory_max,
-		0);
+	CU_ASSERT_EQUAL(IN_GROUP(512, CACHE, "storage.memory=480M").node_memory_max >> 20, 486);
+	CU_ASSERT_EQUAL(IN_GROUP(512, CACHE, "storage.memory=64M").node_memory_max, 0);
 }
 
-#define CACHE "storage.mode=cache"
-#define PORTS "memcached.listen=11211", "resp.listen=6379"
-
-static void a_cache_on_plain_pages_keeps_only_a_margin(void)
+static void options_only_lower_the_limit(void)
 {
-	const struct host host = { .memory_bytes = GIB, .memory_is_limited = true };
-	struct options cache = IN_GROUP(1024, AUTO, MEMBER, PORTS, CACHE, "data.workers=4");
-	const struct options store = IN_GROUP(1024, AUTO, MEMBER, PORTS, "data.workers=4");
+	CU_ASSERT_EQUAL(IN_GROUP(2048, CACHE).storage_memory, GIB);
+	CU_ASSERT_EQUAL(IN_GROUP(2048, "node.memory_max=none").storage_memory, GIB);
+	CU_ASSERT_EQUAL(IN_GROUP(256, CACHE).storage_memory >> 20, 240);
+	CU_ASSERT_EQUAL(IN_GROUP(256, AUTO, "storage.memory=8G").storage_memory >> 20, 240);
+	CU_ASSERT_EQUAL(IN_GROUP(256, "node.memory_max=8G").node_memory_max >> 20, 256);
+	CU_ASSERT_EQUAL(IN_GROUP(256, "node.memory_max=128M").node_memory_max >> 20, 128);
+}
 
-	CU_ASSERT(cache.storage_memory >> 20 > 880 && store.storage_memory >> 20 < 600);
-	CU_ASSERT_EQUAL(cache.migration_jobs, 4);
-	CU_ASSERT_EQUAL(memory_plan_gauge(&cache, &host).group_bytes >> 20, 972);
-	CU_ASSERT_EQUAL(memory_plan_gauge(&store, &host).limit_bytes, 0);
-	CU_ASSERT_EQUAL(IN_GROUP(1024, AUTO, CACHE, "storage.memory=64M").storage_memory >> 20, 64);
-	cache.node_memory_max = GIB / 2;
-	CU_ASSERT_EQUAL(memory_plan_gauge(&cache, &host).group_bytes >> 20, 972);
-	cache.node_memory_max = GIB / 4;
-	CU_ASSERT_EQUAL(memory_plan_gauge(&cache, &host).group_bytes, 0);
-	cache.node_memory_max = store.node_memory_max;
-	cache.may_get_huge_pages = true;
-	CU_ASSERT_EQUAL(memory_plan_gauge(&cache, &host).limit_bytes, 0);
-	CU_ASSERT(memory_plan_reserve(&cache) >= memory_plan_reserve(&store));
+static void a_small_machine_shrinks_no_pool(void)
+{
+	struct fixture f;
+	struct memory_gauge_options gauge;
+
+	fixture_init(&f, 2, 0);
+	f.host.memory_bytes = f.host.machine_bytes = GIB;
+	PLAN_MEMORY(&f, 0, AUTO, PORTS);
+	plan(&f, no_extra);
+	gauge = memory_plan_gauge(&f.options, &f.host);
+	CU_ASSERT(f.mistakes == 0 && f.options.node_memory_max == 0);
+	CU_ASSERT(gauge.machine_bytes == GIB && gauge.process_bytes == 0);
+	CU_ASSERT_EQUAL(gauge.planned_bytes >> 20, 972);
+	fixture_fini(&f);
+}
+
+static void a_store_reserves_more_than_a_cache_but_not_its_worst_case(void)
+{
+	const struct options cache = IN_GROUP(512, AUTO, MEMBER, PORTS, CACHE, "data.workers=2");
+	const struct options store = IN_GROUP(512, AUTO, MEMBER, PORTS, "data.workers=2");
+
+	CU_ASSERT(cache.storage_memory >> 20 > 430);
+	CU_ASSERT(store.storage_memory >> 20 > 340 && store.storage_memory >> 20 < 390);
+	CU_ASSERT_EQUAL(store.migration_jobs, 4);
+}
+
+static void a_spare_huge_page_changes_no_plan(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 2, 1);
+	PLAN_MEMORY(&f, 384, CACHE, AUTO);
+	CU_ASSERT_FALSE(f.options.may_get_huge_pages);
+	CU_ASSERT_EQUAL(f.options.storage_memory, IN_GROUP(384, CACHE, AUTO).storage_memory);
+}
+
+/* Plans 256 MiB of items in a group of 128 MiB, on a host with enough huge pages. */
+static void plan_on_huge_pages(struct fixture *f, bool are_counted, const char *pair)
+{
+	fixture_init(f, 2, 1000);
+	f->host.groups_count_huge_pages = are_counted;
+	PLAN_MEMORY(f, 128, "storage.memory=256M", pair);
+	plan(f, no_extra);
+}
+
+static void huge_pages_must_fit_a_group_that_counts_them(void)
+{
+	struct fixture f;
+
+	plan_on_huge_pages(&f, false, "storage.huge_pages=on");
+	CU_ASSERT(f.mistakes == 0 && f.plan.huge_pages);
+	fixture_fini(&f);
+	plan_on_huge_pages(&f, true, "storage.huge_pages=auto");
+	CU_ASSERT(f.mistakes == 0 && !f.plan.huge_pages);
+	fixture_fini(&f);
+	plan_on_huge_pages(&f, true, "storage.huge_pages=on");
+	CU_ASSERT_EQUAL(f.mistakes, 1);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "control group, which is 128 MiB"));
+	fixture_fini(&f);
 }
 
 static void a_cache_needs_room_for_the_pools_of_its_workers(void)
@@ -558,26 +574,6 @@ static void a_cache_needs_room_for_the_pools_of_its_workers(void)
 	cache.node_memory_max = 243 << 20;
 	CU_ASSERT_EQUAL(memory_plan_apply(&cache, errors), 1);
 	fclose(errors);
-}
-
-static bool advises(struct options options, const char *part)
-{
-	char text[256];
-
-	memory_plan_advise(&options, text, sizeof(text));
-	return part ? strstr(text, part) != NULL : text[0] == '\0';
-}
-
-static void a_large_reserve_names_the_option_that_frees_most(void)
-{
-	CU_ASSERT(advises(IN_GROUP(1024, AUTO, MEMBER, PORTS, "data.workers=4"),
-			  "lower data.workers,"));
-	CU_ASSERT(advises(IN_GROUP(1024, AUTO, PORTS, "storage.value_size_max=16M",
-				   "admin.extra_memory=300M"),
-			  "lower admin.extra_memory, where half of it frees 150 MiB"));
-	CU_ASSERT(advises(IN_GROUP(1024, AUTO, MEMBER, PORTS), NULL));
-	CU_ASSERT(advises(IN_GROUP(1024, AUTO, MEMBER, PORTS, "data.workers=4", CACHE), NULL));
-	CU_ASSERT(advises(IN_GROUP(0, MEMBER, PORTS, "data.workers=4"), NULL));
 }
 
 static void jobs_follow_the_workers(void)
@@ -612,6 +608,7 @@ static uint64_t member_reserve_mib(const char *pair)
 
 	fixture_init(&f, 2, 0);
 	set(&f, "node.memory_max=1G");
+	set(&f, "storage.huge_pages=on"); /* Such a node reserves the worst case. */
 	set(&f, "data.port.kind=socket");
 	set(&f, "cluster.listen=127.0.0.1:7800");
 	set(&f, pair);
@@ -681,10 +678,13 @@ int main(void)
 		UNIT_TEST(too_many_extra_arguments_are_refused),
 		UNIT_TEST(the_longest_lists_fit_their_buffers),
 		UNIT_TEST(packet_buffers_decide_the_memory_of_dpdk),
-		UNIT_TEST(a_limit_of_the_process_must_fit_the_machine),
-		UNIT_TEST(a_cache_on_plain_pages_keeps_only_a_margin),
+		UNIT_TEST(pools_shrink_for_a_group_that_the_node_could_fill),
+		UNIT_TEST(options_only_lower_the_limit),
+		UNIT_TEST(a_small_machine_shrinks_no_pool),
+		UNIT_TEST(a_store_reserves_more_than_a_cache_but_not_its_worst_case),
+		UNIT_TEST(a_spare_huge_page_changes_no_plan),
+		UNIT_TEST(huge_pages_must_fit_a_group_that_counts_them),
 		UNIT_TEST(a_cache_needs_room_for_the_pools_of_its_workers),
-		UNIT_TEST(a_large_reserve_names_the_option_that_frees_most),
 		UNIT_TEST(jobs_follow_the_workers),
 		UNIT_TEST(pipes_get_a_small_reserve_that_earlier_limits_hold),
 		UNIT_TEST(a_member_keeps_room_for_batches_and_streams),
@@ -692,8 +692,6 @@ int main(void)
 		UNIT_TEST(memcached_threads_grow_with_the_free_cpus),
 		UNIT_TEST(partitions_follow_workers_and_memory),
 		UNIT_TEST(auto_takes_the_limit_of_the_control_group),
-		UNIT_TEST(a_member_in_a_small_group_makes_fewer_moves_at_once),
-		UNIT_TEST(a_cache_that_could_outgrow_its_group_is_limited_unasked),
 		{ NULL, NULL },
 	};
 
