@@ -11,29 +11,8 @@
 . "$(dirname "$0")/migration_lib.sh"
 # shellcheck source=tests/integration/production_lib.sh
 . "$(dirname "$0")/production_lib.sh"
-
-HELPER=$TOP/tests/integration/crowded_cache.py
-
-# groups_create NODE...: makes a control group of LIMIT_MIB for each node, as $GROUP/NODE.
-groups_create() {
-	local own node
-	own=$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup)
-	GROUP=/sys/fs/cgroup${own:+/memory$own}/godwit-test-$BASHPID
-	mkdir "$GROUP" 2>/dev/null || skip "cannot make a control group"
-	trap 'case_clean; find "$GROUP" -depth -type d -exec rmdir {} +' EXIT
-	[ -n "$own" ] || echo +memory >"$GROUP/cgroup.subtree_control" || skip "cannot limit the memory of a control group"
-	for node in "$@"; do
-		mkdir "$GROUP/$node"
-		if [ -n "$own" ]; then
-			# Version 1 counts sockets only if they have a limit.
-			echo "${LIMIT_MIB}M" | tee "$GROUP/$node"/memory.{,kmem.tcp.}limit_in_bytes >/dev/null
-		else
-			echo "${LIMIT_MIB}M" >"$GROUP/$node/memory.max"
-		fi || skip "cannot limit the memory of a control group"
-	done
-	python3 -B "$HELPER" watch "$WORK/peak" "${@/#/$GROUP/}" &
-	echo $! >>"$WORK/pids"
-}
+# shellcheck source=tests/integration/group_lib.sh
+. "$(dirname "$0")/group_lib.sh"
 
 # caches_prepare LIMIT-MIB [ARGUMENT...]: prepares the hosts a to d. The arguments are for their nodes.
 caches_prepare() {
@@ -43,15 +22,8 @@ caches_prepare() {
 	LIMIT_MIB=$1 PRODUCTION_MODE=cache PRODUCTION_CHANGES='/^  memory: /d' PRODUCTION_HOSTS=(a b c d)
 	PRODUCTION_OPTIONS=(--set node.memory_max=auto --set storage.huge_pages=off)
 	groups_create "${PRODUCTION_HOSTS[@]}"
+	groups_watch "${PRODUCTION_HOSTS[@]}"
 	production_prepare "${@:2}"
-}
-
-# cache_launch NODE [ARGUMENT...]: `ip netns exec` hides the control groups, so the node returns to the mounts of this shell.
-cache_launch() {
-	printf '#!/bin/sh\nexec nsenter --mount=/proc/%s/ns/mnt sh -c '\''echo $$ >%s && exec "$@"'\'' sh "%s" "$@"\n' \
-		$$ "$GROUP/$1/cgroup.procs" "$(realpath "$GODWITD")" >"$WORK/in-group-$1"
-	chmod +x "$WORK/in-group-$1"
-	GODWITD=$WORK/in-group-$1 production_launch "$1" --set node.name="$1" "${@:2}"
 }
 
 # fill MIB VALUE-SIZE NODE...: writes so much to each node.
@@ -68,51 +40,6 @@ fill() {
 	echo "# a full node has $(data_mib) MiB of data"
 }
 
-# metric NAME: prints its sum at the node a.
-metric() {
-	api a GET /metrics | awk -v name="godwit_$1" '$1 == name || index($1, name "{") == 1 { sum += $2 } END { printf "%.0f\n", sum }'
-}
-
-data_mib() {
-	echo $(($(metric item_bytes) >> 20))
-}
-
-# crowd KIND COUNT: those clients of careless.py come to the node a. On a busy machine they need several runs to connect so often.
-crowd() {
-	local connected=0 count
-	while [ $connected -lt "$2" ]; do
-		in_net hub python3 -B "$TOP/tests/integration/careless.py" "$1" "$2" 2 10.77.0.1 "$WORK/secrets" >"$WORK/output" 2>&1 || fail "careless.py $*"
-		echo "# $*: peak $(cat "$WORK/peak") MiB, $(cat "$WORK/output")"
-		count=$(grep -oP '"connected": \K[0-9]+' "$WORK/output")
-		expect_at_most "clients that have connected in one run" $(($2 / 10)) "$count"
-		connected=$((connected + count))
-	done
-}
-
-# burst COUNT [VALUE-SIZE GETS]
-burst() {
-	in_net hub python3 -B "$HELPER" burst "$WORK/secrets" 10.77.0.1 "$1" "${2:-1000}" "${3:-10000}" >"$WORK/output" 2>&1 || fail "burst $1"
-	echo "# burst $1: peak $(cat "$WORK/peak") MiB, data $(data_mib) MiB, $(cat "$WORK/output")"
-}
-
-# hog MIB [MIB-PER-S]: another process takes so much memory in the group of the node a, which hears nothing of it.
-hog() {
-	: >"$WORK/hog"
-	(echo $BASHPID >"$GROUP/a/cgroup.procs" && exec python3 -B "$HELPER" hog "$1" "${2:-50}" >"$WORK/hog" 2>&1) &
-	echo $! >>"$WORK/pids"
-	wait_until 30 grep -qs taken "$WORK/hog"
-}
-
-# expect_no_kill NODE...
-expect_no_kill() {
-	local node
-	for node in "$@"; do
-		kill -0 "$(node_pid "$node")" || fail "$node has ended"
-	done
-	echo "# the peak of a group was $(cat "$WORK/peak") of $LIMIT_MIB MiB; connections were delayed $(metric resp_memory_delays_total) times"
-	expect_at_most "the peak of a group in MiB" "$(cat "$WORK/peak")" "$LIMIT_MIB"
-}
-
 # has_room_for MIB: the items of the node a may take so much.
 has_room_for() {
 	[ "$(api a GET /metrics | awk '/^godwit_memory_bytes.*"(data|overhead|free)"/ { sum += $2 } END { printf "%d\n", sum / 2 ^ 20 }')" -ge "$1" ]
@@ -121,7 +48,7 @@ has_room_for() {
 # lone_cache LIMIT-MIB WORKERS [ARGUMENT...]
 lone_cache() {
 	caches_prepare "$1" --set data.workers="$2" "${@:3}"
-	cache_launch a --set cluster.join=10.77.0.1:7800 --set cluster.expect=1
+	member_launch a --set cluster.join=10.77.0.1:7800 --set cluster.expect=1
 	wait_until "$READY_S_MAX" ctl a health --ready >/dev/null 2>&1
 }
 
@@ -150,7 +77,7 @@ test_owners_evict_for_a_backup_while_nobody_writes() {
 	local node
 	caches_prepare 256 --set data.workers=1
 	for node in a b c; do
-		cache_launch $node
+		member_launch $node
 	done
 	await_check 60 a b c
 	fill 100 4000 a b c
@@ -202,24 +129,17 @@ test_a_snapshot_costs_a_full_cache_no_items() {
 	expect_no_kill a
 }
 
-test_a_store_is_told_which_option_takes_its_memory() {
-	caches_prepare 1024 --set data.workers=1 --set storage.mode=store
-	cache_launch a --set cluster.join=10.77.0.1:7800 --set cluster.expect=1
-	wait_until "$READY_S_MAX" ctl a health --ready >/dev/null 2>&1
-	expect_match "advice" "$(ctl a --wide -o json cluster check || true)" 'large_reserve.*of its 972 MiB .*lower tcp.connections'
-}
-
 # join_beside_crowds WORKERS VALUE-SIZE DATA-MIB: three full caches of 1 GiB get a fourth member while a crowd is there.
 join_beside_crowds() {
 	local node
 	caches_prepare 1024 --set data.workers="$1"
 	for node in a b c; do
-		cache_launch $node
+		member_launch $node
 	done
 	await_check 60 a b c
 	fill 460 "$2" a b c
 	expect_at_most "MiB of data" "$3" "$(data_mib)"
-	cache_launch d
+	member_launch d
 	burst 1500
 	wait_until 60 ctl a health >/dev/null 2>&1
 	crowd stalled 1500

@@ -83,13 +83,13 @@ test_a_full_store_keeps_its_old_copies_through_a_restart() {
 	done
 }
 
-# The limit is the least that the node accepts, so the index takes its memory from the items.
+# The limit leaves items and index only storage.memory, so the index takes its memory from the items.
 test_a_store_at_the_limit_of_its_process_gets_all_its_copies_back() {
 	local limit
 	form --set storage.memory=32M --set cluster.handover_ms=5000
 	crash_after_a_save
-	in_net a "$GODWITD" --config "$WORK/a/godwitd.yaml" "${PRODUCTION_OPTIONS[@]}" --set node.memory_max=256M >"$WORK/output" 2>&1 || true
-	limit=$(grep -oP 'needs at least \K[0-9]+M' "$WORK/output")
+	in_net a "$GODWITD" --config "$WORK/a/godwitd.yaml" "${PRODUCTION_OPTIONS[@]}" --set node.memory_max=32M >"$WORK/output" 2>&1 || true
+	limit=$(($(grep -oP 'of which \K[0-9]+' "$WORK/output") + 32))M
 	PRODUCTION_OPTIONS+=(--set node.memory_max="$limit")
 	ITEMS=${#VALUE_SIZES[@]} return_whole a b c
 	fill_up 3000 100000

@@ -13,6 +13,10 @@
 . "$(dirname "$0")/release_lib.sh"
 # shellcheck source=tests/integration/production_lib.sh
 . "$(dirname "$0")/production_lib.sh"
+# shellcheck source=tests/integration/group_lib.sh
+. "$(dirname "$0")/group_lib.sh"
+# shellcheck source=tests/integration/limit_lib.sh
+. "$(dirname "$0")/limit_lib.sh"
 
 PRODUCTION_PLAIN=1
 
@@ -61,6 +65,30 @@ test_a_full_single_store_opens_whole() {
 # At this size 0.6.0 holds more items than later releases admit: its one table of 2^20 places and its memory are full at the same time.
 test_a_fuller_store_of_0_6_0_opens_whole() {
 	upgrade_full_store 127c450c 960000
+}
+
+# That release lets a store fill its container, far beyond what this one would accept.
+test_a_store_that_nearly_fills_its_container_opens_whole() {
+	local items options=(--set storage.memory=160M)
+	use_release "$LAST_RELEASE"
+	limited_prepare 256
+	GODWITD=$OLD_GODWITD limited_start "${options[@]}"
+	keys fill 1000 10000
+	expect_equal "counters" "$(flood 4M)" refused
+	items=$(ctl a count)
+	echo "# $items items, $(resident_mib) MiB resident"
+	expect_at_most "resident MiB" 235 "$(resident_mib)"
+	node_stop a
+	for _ in first second; do
+		limited_start "${options[@]}"
+		expect_equal "items" "$(ctl a count)" "$items"
+		keys overwrite
+		keys fill 4000
+		expect_at_most "new keys" "$KEYS" 100
+		keys verify
+		items=$(ctl a count)
+		node_stop a
+	done
 }
 
 # upgrade_full_cluster [ARGUMENT...]: a node of the last release that stops waits in vain for room at the others, for as long as

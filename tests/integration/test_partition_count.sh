@@ -179,8 +179,8 @@ test_a_node_with_the_least_memory_follows() {
 	least=$(sed -n 's/.*needs at least \([0-9]*M\).*/\1/p' "$(node_log a/2)")
 	socket_node 3 "${options[@]}" --set node.memory_max="$least"
 	wait_until 20 is_member 3 1024
-	logged a/3 'warning.*may exceed node.memory_max' || fail "the log does not warn"
-	logged a/3 "reserved_mib=$((${least%M} - 64)) " || fail "the partitions have taken the room of the items"
+	logged a/3 "limit=node.memory_max limit_mib=${least%M} " || fail "the log does not name the limit"
+	wait_until 20 ctl a set key value >"$WORK/output"
 }
 
 filled_partition() {

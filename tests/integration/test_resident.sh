@@ -245,13 +245,13 @@ test_a_snapshot_of_expired_items_loads_under_a_lower_limit() {
 test_a_limit_that_is_too_small_names_one_that_will_do() {
 	local least
 	net_create a
-	expect_equal "exit code" "$(code_of in_net a "$GODWITD" "${NODE_DEFAULTS[@]}" "${SOCKET[@]}" --set node.memory_max=64M)" 1
-	expect_match "message" "$(cat "$WORK/output")" 'node.memory_max: this node needs at least [0-9]+M, .*lower storage.memory'
+	expect_equal "exit code" "$(code_of in_net a "$GODWITD" "${NODE_DEFAULTS[@]}" "${SOCKET[@]}" --set node.memory_max=32M)" 1
+	expect_match "message" "$(cat "$WORK/output")" 'node.memory_max: this node needs at least [0-9]+M, .*raise this option'
 	least=$(grep -o 'at least [0-9]*' "$WORK/output" | cut -d ' ' -f 3)
 	expect_equal "exit code" "$(code_of in_net a "$GODWITD" "${NODE_DEFAULTS[@]}" "${SOCKET[@]}" --check-config \
 		--set node.memory_max=$((least - 1))M)" 1
 	node_start a "${SOCKET[@]}" --set storage.huge_pages=off --set node.memory_max="${least}M"
-	expect_match "storage.memory" "$(cat "$(node_log a)")" 'memory_mib=64 '
+	ctl a set key value >"$WORK/output"
 	node_stop a
 }
 
