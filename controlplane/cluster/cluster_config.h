@@ -29,7 +29,6 @@ struct cluster_config {
 	uint32_t partition_count;
 	bool has_auto_partitions; /* no option has set that number */
 	bool may_start_anew;      /* with the number of the cluster: see greeting.h */
-	char reserve_advice[256]; /* from memory_plan_advise(); it may be empty */
 	bool has_bus;         /* false: a node by itself; what follows is not looked at */
 	struct node_address listen;
 	char key_file[OPTION_TEXT_SIZE]; /* "" = insecure */

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Starts and stops what serves clients: DPDK, the workers, the TCP ports, snapshots and the membership. */
+#include <errno.h>
 #include <inttypes.h>
 #include <rte_eal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "controlplane/cluster/cluster.h"
@@ -84,27 +86,12 @@ static void save_snapshot(struct daemon *daemon)
 		daemon->exit_code = EXIT_CANNOT_START;
 }
 
-/* The index grows with the items, so it cannot be told now; about a third of them is usual. */
 static void log_memory(const struct daemon *daemon)
 {
-	uint64_t items = daemon->options->storage_memory;
-	uint64_t total = daemon->host.memory_bytes;
-
 	if (!daemon->plan.huge_pages && daemon->options->storage_huge_pages == OPTION_SWITCH_AUTO)
 		log_info(daemon->log, "memory", "uses normal pages: too few huge pages are free",
 			 "needed=%" PRIu64 " free=%" PRIu64, daemon->plan.huge_pages_needed,
 			 daemon->host.huge_pages_free);
-	if (daemon->options->node_memory_max)
-		log_info(daemon->log, "memory", "the process keeps within a limit",
-			 "limit_mib=%" PRIu64 " reserved_mib=%" PRIu64 " migration_jobs=%u",
-			 daemon->options->node_memory_max >> 20,
-			 memory_plan_reserve(daemon->options) >> 20,
-			 daemon->options->migration_jobs);
-	if (total && items / 3 * 4 >= total && !daemon->options->node_memory_max)
-		log_warning(daemon->log, "memory",
-			    "a full storage.memory would leave too little memory for the index: "
-			    "lower storage.memory, or set node.memory_max",
-			    "items_mib=%" PRIu64 " machine_mib=%" PRIu64, items >> 20, total >> 20);
 }
 
 static int start_dpdk(struct daemon *daemon, char *error)
@@ -144,16 +131,19 @@ static void log_port(const struct daemon *daemon)
 static int start_dataplane(struct daemon *daemon, char *error)
 {
 	struct dataplane_options options;
-	char group_folder[PATH_MAX];
 	int result;
 
 	dataplane_options_make(&options, daemon->options, &daemon->plan);
-	cgroup_memory_folder("", group_folder);
 	options.gauge = memory_plan_gauge(daemon->options, &daemon->host);
-	options.gauge.group_folder = group_folder;
 	options.step = &daemon->guard.step;
 	options.sequence_first = version_first_sequence(world_unix_ms(&daemon->process->world));
-	result = dataplane_create(&daemon->dataplane, &options, error, ERROR_SIZE);
+	if (cgroup_memory_groups(&options.gauge.groups, "")) {
+		result = dataplane_create(&daemon->dataplane, &options, error, ERROR_SIZE);
+	} else {
+		snprintf(error, ERROR_SIZE, "no memory to list the control groups");
+		result = -ENOMEM;
+	}
+	free(options.gauge.groups.folders);
 	if (result == 0)
 		log_port(daemon);
 	return result;
@@ -229,7 +219,6 @@ static int start_cluster(struct daemon *daemon, char *error)
 	result = cluster_config_make(&config, daemon->options, &daemon->process->world, error,
 				     ERROR_SIZE);
 	config.self.datagram_size_max = dataplane_datagram_size_max(daemon->dataplane);
-	memory_plan_advise(daemon->options, config.reserve_advice, sizeof(config.reserve_advice));
 	config.has_snapshots = daemon->snapshots != NULL;
 	config.snapshot = snapshot_daemon_kept(daemon->snapshots);
 	if (result == 0)

@@ -465,7 +465,6 @@ uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *pr
 uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *problems)
 {
 	struct findings findings = { cluster, problems, 0 };
-	const char *reserve_advice = cluster_config_of(cluster)->reserve_advice;
 
 	cluster_advise_flapping(&findings);
 	cluster_advise_balance(&findings);
@@ -480,7 +479,5 @@ uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *p
 	cluster_advise_clocks(&findings);
 	cluster_advise_transactions(&findings);
 	cluster_check_limits(&findings);
-	if (reserve_advice[0] != '\0')
-		cluster_check_notice(&findings, "large_reserve", "%s", reserve_advice);
 	return findings.count;
 }

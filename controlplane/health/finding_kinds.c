@@ -114,10 +114,6 @@ static const struct finding_kind {
 	{ "joining", "problem", "This node has not joined its cluster yet.",
 	  "Start the nodes of `cluster.join`, and allow TCP and UDP to their port. A new "
 	  "cluster needs `cluster.expect` or `cluster.bootstrap`." },
-	{ "large_reserve", "advice",
-	  "This node reserves over a third of `node.memory_max` for buffers. A cache that cannot "
-	  "get huge pages reserves none.",
-	  "Lower the option that the text names, or give the node more memory." },
 	{ "large_tag", "advice", "The keys of one hash tag take much of a node's memory.",
 	  "Give them many different tags, or none." },
 	{ "leases_lost", "notice",

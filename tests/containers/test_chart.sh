@@ -356,7 +356,7 @@ test_a_second_network_is_rendered() {
 	# shellcheck disable=SC2016 # Kubernetes expands it
 	render "${network[@]}" --set 'dataNetwork.kind=sriov,dataNetwork.resource=example.com/vf,dataNetwork.address=192.0.2.1$(POD_INDEX)/24' >"$WORK/rendered"
 	expect_match "options" "$(options)" 'device=env:PCIDEVICE_EXAMPLE_COM_VF .*kind=pci '
-	expect_equal "limits" "$(rendered StatefulSet 'container["resources"]["limits"]')" "{'cpu': 3, 'example.com/vf': 1, 'hugepages-2Mi': '2Gi', 'memory': '1Gi'}"
+	expect_equal "limits" "$(rendered StatefulSet 'container["resources"]["limits"]')" "{'cpu': 3, 'example.com/vf': 1, 'hugepages-2Mi': '2Gi', 'memory': '3072Mi'}"
 	expect_equal "requests equal limits" "$(rendered StatefulSet 'container["resources"]["requests"] == container["resources"]["limits"]')" True
 }
 

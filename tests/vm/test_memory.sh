@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Runs in the emulated machine, because not every host has huge pages and version 2 of control groups: a node under limits of memory.
+# Its arguments name the cases; without any it runs all.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/../integration/lib.sh"
 # shellcheck source=tests/integration/group_lib.sh
@@ -9,11 +10,19 @@
 . "$(dirname "$0")/../integration/limit_lib.sh"
 
 READY_S_MAX=300
+# shellcheck disable=SC2034 # lib.sh reads it
+CASES=$*
+
+# The machine has no nm, and its programs are built without a sanitizer.
+is_sanitized() {
+	false
+}
 
 # use_huge_pages COUNT [MOUNT-OPTION]
 use_huge_pages() {
 	echo "$1" >/proc/sys/vm/nr_hugepages
-	busybox mount -o "remount${2:+,$2}" -t cgroup2 none /sys/fs/cgroup
+	busybox mount -o "remount${2:+,$2}" -t cgroup2 none /sys/fs/cgroup ||
+		skip "Linux counts huge pages from version 6.7 on: name such a kernel in VM_KERNEL"
 	expect_equal "options that count huge pages" "$(grep -c memory_hugetlb_accounting /proc/mounts)" $(($# - 1))
 }
 

@@ -388,7 +388,7 @@ static double count_held(const struct options *options, uint32_t node_count, enu
 	       options->cluster_copies;
 }
 
-/* The file sets no node.memory_max, so the items get all of storage.memory. */
+/* The items get all of storage.memory, unless a host or a container is too small for that. */
 static void print_capacity(const struct first_config *config, FILE *out)
 {
 	const struct options *options = &config->options;

@@ -138,6 +138,7 @@ dataNetwork:
   # For sriov: each pod's address. $(POD_INDEX) stands for the pod's number, so 192.0.2.1$(POD_INDEX)/24 gives .10, .11 and so on.
   address: ""
   # For sriov: huge pages of 2 MiB for each pod. Set `options.storage.memory` to what items may take of them.
+  # The pod's request and limit of memory are `memory` plus this, because some hosts count the pages there too.
   hugePages: 2Gi
 
 # It takes the place of `godwit` in names and labels. Two subcharts of one release need different ones. Do not change it later.

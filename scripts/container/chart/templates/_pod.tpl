@@ -49,6 +49,9 @@
   {{- /* Workers spin. The static CPU manager gives a pod CPUs of its own only if its request and its limit are the same whole number. */ -}}
   {{- $_ := set $requests "cpu" (add .Values.workers 2) -}}
   {{- $_ := mergeOverwrite $limits (dict "cpu" $requests.cpu "hugepages-2Mi" $network.hugePages) -}}
+  {{- /* Some hosts count huge pages against the limit of memory too, and the chart cannot know which. */ -}}
+  {{- $_ := set $limits "memory" (printf "%dMi" (add (include "godwit.mib" .Values.memory) (include "godwit.mib" $network.hugePages))) -}}
+  {{- $_ := unset $requests "memory" -}}
 {{- end -}}
 {{- $security = mergeOverwrite $security .Values.securityContext -}}
 {{- $requests = merge $requests $limits -}}
@@ -164,6 +167,10 @@ spec:
           {{- toYaml $requests | nindent 10 }}
         limits:
           {{- toYaml $limits | nindent 10 }}
+      # A node sizes its items' memory and its threads at its start.
+      resizePolicy:
+        - {resourceName: memory, restartPolicy: RestartContainer}
+        - {resourceName: cpu, restartPolicy: RestartContainer}
       securityContext:
         {{- toYaml $security | nindent 8 }}
       # A node is live also while it loads its snapshot or waits for the others, so no probe kills it for that.
