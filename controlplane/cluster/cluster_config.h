@@ -71,6 +71,12 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 /* Returns how long this node serves without a majority. A short cluster.failover_ms shortens that, unless cluster.fence_ms is set. */
 uint32_t cluster_config_lease_ms(const struct cluster_config *config);
 
+/* Whether this node is a cache. cluster_is_cache() asks that of all members. */
+static inline bool cluster_config_is_cache(const struct cluster_config *config)
+{
+	return config->self.health.settings.is_cache;
+}
+
 /* Whether the node places keys by Redis' slots. */
 bool cluster_config_has_slots(const struct cluster_config *config);
 

@@ -375,10 +375,11 @@ static int start_scheduler(struct snapshot_daemon *daemon, struct dataplane *dat
 		return -1;
 	result = snapshot_scheduler_expire_file(daemon->scheduler);
 	if (result != 0) {
-		snprintf(error, error_size,
-			 "cannot write or delete %.160s (%s), so a crash would bring its old values "
-			 "back: repair the disk, or set storage.snapshot: none",
-			 snapshot_file_path(daemon->file), strerror(-result));
+		snprintf(
+			error, error_size,
+			"cannot write or delete %.160s (%s), so a crash would bring its old values "
+			"back: repair the disk, or set storage.snapshot: none",
+			snapshot_file_path(daemon->file), strerror(-result));
 		return -1;
 	}
 	while (!cluster_config_of(cluster)->has_bus && !snapshot_restore_is_done(daemon->restore)) {
@@ -410,7 +411,8 @@ int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *data
 	if (daemon->found.is_dropped) {
 		snapshot_reader_close(&daemon->found.reader);
 	} else if (daemon->found.exists) {
-		enum snapshot_outcome outcome = load(daemon, dataplane, cluster_daemon_cluster(cluster));
+		enum snapshot_outcome outcome =
+			load(daemon, dataplane, cluster_daemon_cluster(cluster));
 
 		if (outcome != SNAPSHOT_GOOD)
 			return refuse_file(daemon, outcome, error, error_size);

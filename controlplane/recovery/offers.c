@@ -56,7 +56,7 @@ void recovery_offer_snapshot(struct cluster *cluster, uint32_t partition, uint64
 {
 	struct recovery_offers *offers = &recovery_of(cluster)->offers;
 
-	if (recovery_is_in_cache(cluster))
+	if (cluster_config_is_cache(cluster_config_of(cluster)))
 		return;
 	offers->ranks[partition] = rank;
 	offers->best[partition] = MAX(rank, offers->old_versions[partition]);
@@ -128,7 +128,8 @@ void recovery_recall_saved_table(struct cluster *cluster)
 {
 	struct recovery_offers *offers = &recovery_of(cluster)->offers;
 	struct node_instance saver;
-	struct cluster_table *table = cluster_recall_table(cluster, &offers->saved.position, &saver);
+	struct cluster_table *table =
+		cluster_recall_table(cluster, &offers->saved.position, &saver);
 
 	if (!table)
 		return;
@@ -377,7 +378,8 @@ bool recovery_is_save_awaited(const struct cluster *cluster, bool has_unfiled)
  */
 static bool must_know_all(const struct cluster *cluster, uint32_t partition)
 {
-	return !recovery_is_in_cache(cluster) && !recovery_is_after_claim(cluster, partition);
+	return !cluster_config_is_cache(cluster_config_of(cluster)) &&
+	       !recovery_is_after_claim(cluster, partition);
 }
 
 /* Whether the member had expired at the table's entry 'index', and has not been back since. */
@@ -537,7 +539,8 @@ bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition)
 	struct gossip_offer offer;
 	char name[NODE_NAME_SIZE];
 
-	if (recovery_is_in_cache(cluster) || recovery_stage(cluster, partition) != RECOVERY_CLEARED)
+	if (cluster_config_is_cache(cluster_config_of(cluster)) ||
+	    recovery_stage(cluster, partition) != RECOVERY_CLEARED)
 		return false;
 	if (recovery_find_awaited_offer(cluster, partition))
 		return true;
@@ -546,7 +549,8 @@ bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition)
 	    offer.version <= recovery_of(cluster)->offers.best[partition])
 		return false;
 	gossip_forget_offer(cluster_change_gossip(cluster), partition, offer.instance.id);
-	if (recovery_pass(cluster, partition, MAX(epoch + 1, recovery_epoch_seen(cluster, partition)),
+	if (recovery_pass(cluster, partition,
+			  MAX(epoch + 1, recovery_epoch_seen(cluster, partition)),
 			  offer.instance.id) != 0)
 		return false;
 	log_info(cluster_log(cluster), "cluster",
@@ -561,7 +565,8 @@ bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition)
 /* Whether this node keeps its file up to date for the time after a crash, as only a store does. */
 static bool files_partitions(const struct cluster *cluster)
 {
-	return cluster_config_of(cluster)->has_snapshots && !recovery_is_in_cache(cluster);
+	return cluster_config_of(cluster)->has_snapshots &&
+	       !cluster_config_is_cache(cluster_config_of(cluster));
 }
 
 /* Whether other members may need this node's file, which it announces as NODE_TROUBLE_OFFERS. That

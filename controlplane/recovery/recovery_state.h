@@ -88,12 +88,6 @@ static inline struct recovery *recovery_of(const struct cluster *cluster)
 	return cluster_upper(cluster)->recovery;
 }
 
-/* Whether this node is a cache. cluster_is_cache() asks that of all members. */
-static inline bool recovery_is_in_cache(const struct cluster *cluster)
-{
-	return cluster_config_of(cluster)->self.health.settings.is_cache;
-}
-
 static inline struct recovery_partition *recovery_at(const struct cluster *cluster,
 						     uint32_t partition)
 {

@@ -78,7 +78,8 @@ bool recovery_pass_to_snapshot(struct cluster *cluster, uint32_t partition)
 	uint32_t epoch = cluster_table_epoch(cluster_owners(cluster), partition);
 
 	/* A cache has only the partitions that it has loaded as their owner. */
-	if (recovery_is_in_cache(cluster) && !cluster_is_mine(cluster, partition))
+	if (cluster_config_is_cache(cluster_config_of(cluster)) &&
+	    !cluster_is_mine(cluster, partition))
 		return false;
 	if (recovery_pass_to_newer(cluster, partition))
 		return true;
@@ -171,7 +172,7 @@ enum recovery_snapshot_fate recovery_judge_snapshot(const struct cluster *cluste
 		return RECOVERY_SNAPSHOT_WAITS;
 	if (!recovery_is_cleared(cluster, partition))
 		return RECOVERY_SNAPSHOT_WAITS;
-	if (!recovery_is_in_cache(cluster))
+	if (!cluster_config_is_cache(cluster_config_of(cluster)))
 		return cluster_table_epoch(owners, partition) > epoch_last
 			       ? RECOVERY_SNAPSHOT_IS_LAST
 			       : RECOVERY_SNAPSHOT_IS_GOOD;

@@ -48,7 +48,7 @@ void recovery_give_up_owner(struct cluster *cluster, uint32_t partition)
 {
 	if (recovery_of(cluster)->claimed_ms != cluster_now(cluster)) {
 		/* Members may have saved since they last told this node, so they are asked again. */
-		if (!recovery_is_in_cache(cluster))
+		if (!cluster_config_is_cache(cluster_config_of(cluster)))
 			gossip_free_offers(cluster_change_gossip(cluster));
 		for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
 			if (!is_claimed(cluster, p))
@@ -146,7 +146,7 @@ static void take_back(struct cluster *cluster)
 	if (count > 0)
 		log_warning(cluster_log(cluster), "cluster",
 			    cluster_config_of(cluster)->has_snapshots &&
-					    !recovery_is_in_cache(cluster)
+					    !cluster_config_is_cache(cluster_config_of(cluster))
 				    ? "serves partitions that it had before "
 				      "it ended, but empty: its snapshot "
 				      "is missing, or does not have them"
@@ -180,8 +180,9 @@ void recovery_tick_take_back(struct cluster *cluster)
  */
 static bool has_waited_for_offers(const struct cluster *cluster, uint32_t partition)
 {
-	const struct member *untold =
-		recovery_is_in_cache(cluster) ? nullptr : recovery_find_untold(cluster);
+	const struct member *untold = cluster_config_is_cache(cluster_config_of(cluster))
+					      ? nullptr
+					      : recovery_find_untold(cluster);
 	bool is_loss_unaccepted = is_claimed(cluster, partition) &&
 				  !recovery_at(cluster, partition)->is_loss_accepted;
 

@@ -87,7 +87,7 @@ static inline uint64_t now_of(const struct snapshot_scheduler *scheduler)
 /* A cache uses only the file of a clean stop, so it saves no items by itself before that. */
 static inline bool scheduler_is_of_cache(const struct snapshot_scheduler *scheduler)
 {
-	return cluster_config_of(scheduler->options.cluster)->self.health.settings.is_cache;
+	return cluster_config_is_cache(cluster_config_of(scheduler->options.cluster));
 }
 
 /* Whether the file should name this node's cluster. */

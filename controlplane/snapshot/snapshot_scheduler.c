@@ -267,7 +267,8 @@ static void confirm_save(struct snapshot_scheduler *scheduler)
 
 	scheduler->is_confirmed = true;
 	/* A node that still waits cannot know what the new owners have saved. */
-	for (uint32_t p = 0; scheduler->is_rewriting && p < scheduler->ledger.partition_count; p++) {
+	for (uint32_t p = 0; scheduler->is_rewriting && p < scheduler->ledger.partition_count;
+	     p++) {
 		if (recovery_offers_items(cluster, p))
 			partition_set_add(&plan->previous, p);
 	}

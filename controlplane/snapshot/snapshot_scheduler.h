@@ -22,7 +22,8 @@ struct snapshot_scheduler_options {
 	struct dataplane *dataplane;
 	const struct world *world;
 	const struct log *log;
-	uint32_t interval_ms; /* from the end of a save to the next; 0 = no schedule, as in any cache */
+	uint32_t
+		interval_ms; /* from the end of a save to the next; 0 = no schedule, as in any cache */
 	struct snapshot_prelude prelude;
 };
 

@@ -38,8 +38,8 @@ struct snapshot_file {
 	char path[PATH_MAX]; /* where 'given' leads */
 	char temporary[PATH_MAX];
 	int folder_fd; /* It carries the lock of lock_name(); -1 = there is none. */
-	int fd;      /* of the temporary file; -1 = there is none */
-	uint64_t id; /* of that */
+	int fd;        /* of the temporary file; -1 = there is none */
+	uint64_t id;   /* of that */
 	uint32_t number;
 	struct file_writer writer;
 	bool has_own; /* a snapshot was loaded or written; the next two are of the last one */

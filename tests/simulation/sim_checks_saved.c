@@ -283,8 +283,8 @@ void sim_check_filed(struct sim *sim)
 	partition = find_unfiled(sim, &index);
 	if (partition < sim->partition_count)
 		sim_history_violate(&sim->history, 31,
-				    "node %u holds partition %u, but its file does not have it", index,
-				    partition);
+				    "node %u holds partition %u, but its file does not have it",
+				    index, partition);
 	else
 		sim_history_violate(&sim->history, 31, "the check waits for a save for ever");
 }

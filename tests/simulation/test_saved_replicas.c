@@ -122,7 +122,8 @@ SCENE(a_newer_replica_wins_and_leaves_no_dated_file, THREE_WITH_REPLICAS)
 		for (uint32_t i = 1; i < sim->node_count; i++) {
 			for (uint32_t p = 0; p < PARTITIONS; p++) {
 				if (recovery_stage(cluster_at(sim, i), p) == RECOVERY_PASSING)
-					node_at(sim, i)->snapshots->tick_us = sim->now_us + SECOND_US;
+					node_at(sim, i)->snapshots->tick_us =
+						sim->now_us + SECOND_US;
 			}
 		}
 		run_ms(sim, 1);

@@ -37,7 +37,8 @@ struct manager_view manager_view(const struct replica_manager *manager, uint32_t
 		.has_move_target = replica_has_move_target(replica),
 		.may_be_stale = replica->may_be_stale,
 		.is_being_replaced = spare_is_being_replaced(manager, replica),
-		.is_old_copy = replica_is(replica, MANAGER_IDLE) && replica->spare.kind == SPARE_OLD,
+		.is_old_copy =
+			replica_is(replica, MANAGER_IDLE) && replica->spare.kind == SPARE_OLD,
 		.may_be_last = single_has_all_writes(replica),
 	};
 }

@@ -331,9 +331,8 @@ static void claim_with_old_copy(struct replica_manager *manager, struct replica 
 
 static bool is_old_copy_needed(const struct replica_manager *manager, const struct replica *replica)
 {
-	return awaits_last_save(manager, replica) ||
-	       (!cluster_is_cache(manager->options.cluster) &&
-		lacks_successor(manager, replica->partition));
+	return awaits_last_save(manager, replica) || (!cluster_is_cache(manager->options.cluster) &&
+						      lacks_successor(manager, replica->partition));
 }
 
 static void step_old(struct replica_manager *manager, struct replica *replica)
