@@ -95,7 +95,7 @@ static uint64_t slabs_max(const struct shard *shard)
 	       MAX(uploads.bytes, growth) / LARGE_PART_SIZE / PARTS_PER_SLAB;
 }
 
-/* A snapshot loads only if its items exceed the node's limit by less than the reserve. Labels are saved, so all workers share half of that. */
+/* A snapshot loads only if its items exceed storage.memory by less than the reserve. Labels are saved, so all workers share half of that. */
 static bool would_label_load(const struct shard *shard)
 {
 	return item_memory_slabs_left(shard->memory) >

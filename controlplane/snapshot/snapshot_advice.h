@@ -25,6 +25,8 @@ static inline const char *snapshot_remedy(int error)
 	case ENOENT:
 	case ENOTDIR:
 		return "create the directory again";
+	case EMEDIUMTYPE:
+		return "put the directory on a disk, because it is in memory, which is short";
 	case EFBIG:
 		return "raise the node's limit of file size";
 	case ENOMEM:

@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "controlplane/snapshot/snapshot_job.h"
+#include "dataplane/inspect/inspect_memory.h"
 #include "dataplane/inspect/inspect_shard.h"
 #include "storage/snapshot/snapshot_scan.h"
 
@@ -46,8 +47,11 @@ struct scanner {
 int snapshot_items_append(struct snapshot_items *items, struct snapshot_section *section,
 			  uint8_t *contents)
 {
-	int result = snapshot_file_append(items->options->file, section, contents);
+	int result;
 
+	if (items->is_in_memory && dataplane_is_memory_short(items->options->dataplane))
+		return -EMEDIUMTYPE;
+	result = snapshot_file_append(items->options->file, section, contents);
 	items->sections++;
 	__atomic_store_n(&items->bytes, snapshot_file_size(items->options->file), __ATOMIC_RELAXED);
 	return result;

@@ -15,6 +15,8 @@
 struct snapshot_items {
 	const struct snapshot_save_options *options;
 	struct snapshot_plan *plan;
+	/* The file lies on tmpfs, so it counts against the memory of the node's control group. */
+	bool is_in_memory;
 	bool is_cancelled; /* these four are naturally atomic */
 	uint64_t items;
 	uint64_t bytes;

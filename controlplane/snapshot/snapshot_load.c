@@ -53,7 +53,7 @@ static bool is_limited(const struct snapshot_load_options *options)
 /* What a store has held must fit again, so its items may take the node's reserve and margin during the load. */
 static void set_loading(const struct load *load, bool is_loading)
 {
-	while (!load->options->is_evicting &&
+	while (!load->options->is_evicting && !load->options->keeps_reserve &&
 	       !dataplane_set_loading(load->options->dataplane, is_loading) &&
 	       __atomic_load_n(load->options->signal, __ATOMIC_RELAXED) == 0)
 		wait_a_moment(load);
@@ -312,7 +312,7 @@ static enum snapshot_outcome refuse_items(struct load *load)
 		    "its items do not fit into %s%s: only %" PRIu64
 		    " did, so raise that. They took %" PRIu64 " MiB when they were saved",
 		    room_limit_option(is_near_limit ? room.process_limit : ROOM_MEMORY),
-		    is_near_limit ? ", or storage.memory if that is set" : "", load->loaded->items,
+		    is_near_limit ? ", or storage.memory if that is less" : "", load->loaded->items,
 		    (load->options->reader->head.memory >> 20) + 1);
 }
 

@@ -5,9 +5,12 @@
 #include "controlplane/snapshot/snapshot_save.h"
 
 #include <errno.h>
+#include <libgen.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/vfs.h>
 
 #include "controlplane/snapshot/snapshot_items.h"
 #include "controlplane/snapshot/snapshot_job.h"
@@ -220,6 +223,14 @@ static int finish(struct snapshot_save *save)
 
 /* ---- the two jobs ---- */
 
+static bool is_in_memory(const char *path)
+{
+	struct statfs disk;
+
+	return statfs(dirname(strdupa(path)), &disk) == 0 &&
+	       (disk.f_type == TMPFS_MAGIC || disk.f_type == RAMFS_MAGIC);
+}
+
 static int scan(struct snapshot_save *save, struct reader *reader)
 {
 	uint64_t id = world_random_u64(save->options.world);
@@ -230,6 +241,7 @@ static int scan(struct snapshot_save *save, struct reader *reader)
 	save->result.head.saved_ms = save->options.saved_ms;
 	save->result.head.clock = save->options.clock;
 	result = snapshot_file_begin(save->options.file, id, save->options.is_last);
+	save->items.is_in_memory = is_in_memory(snapshot_file_path(save->options.file));
 	return result == 0 ? snapshot_items_save(&save->items, reader) : result;
 }
 

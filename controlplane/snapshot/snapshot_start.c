@@ -7,18 +7,24 @@
 
 #include "controlplane/recovery/contract.h"
 
-/* Returns how many replicas it has found. */
-static uint32_t make_replicas_former(struct snapshot_info *info, struct cluster *cluster)
+static uint32_t count_replicas(const struct snapshot_info *info, const struct cluster *cluster)
 {
-	const uint32_t count = info->row_count;
+	uint32_t count = 0;
 
-	recovery_recall_saved_table(cluster);
-	for (struct snapshot_partition *row = info->rows; row < info->rows + count; row++) {
+	for (uint32_t i = 0; i < info->row_count; i++)
+		count += recovery_is_saved_replica(cluster, info->rows[i].partition,
+						   info->rows[i].epoch_last);
+	return count;
+}
+
+static void make_replicas_former(struct snapshot_info *info, const struct cluster *cluster)
+{
+	for (struct snapshot_partition *row = info->rows; row < info->rows + info->row_count;
+	     row++) {
 		if (recovery_is_saved_replica(cluster, row->partition, row->epoch_last))
 			row->epoch_last = 0;
 	}
 	snapshot_info_sort_rows(info);
-	return count - info->row_count;
 }
 
 static void drop_partition(const struct snapshot_load_options *options, uint32_t partition)
@@ -38,13 +44,18 @@ enum snapshot_outcome snapshot_start_load(const struct snapshot_load_options *op
 					  struct snapshot_loaded *loaded)
 {
 	const struct snapshot_reader start = *options->reader;
-	const enum snapshot_outcome outcome = snapshot_load(options, loaded);
-	const uint32_t replica_count =
-		outcome == SNAPSHOT_NONE ? make_replicas_former(info, cluster) : 0;
+	struct snapshot_load_options first = *options;
+	enum snapshot_outcome outcome;
+	uint32_t replica_count;
 
 	assert(info == options->info);
-	if (replica_count == 0)
+	recovery_recall_saved_table(cluster);
+	replica_count = count_replicas(info, cluster);
+	first.keeps_reserve = replica_count > 0;
+	outcome = snapshot_load(&first, loaded);
+	if (outcome != SNAPSHOT_NONE || replica_count == 0)
 		return outcome;
+	make_replicas_former(info, cluster);
 	log_warning(cluster_log(cluster), "snapshot",
 		    "its saved replicas do not fit into memory, so it starts without them",
 		    "partitions=%u", replica_count);

@@ -48,6 +48,11 @@ struct memory_limit dataplane_memory_limit(const struct dataplane *dp)
 	return dp->gauge ? memory_gauge_limit(dp->gauge) : (struct memory_limit){ 0 };
 }
 
+bool dataplane_is_memory_short(const struct dataplane *dp)
+{
+	return dp->gauge && memory_gauge_measure(dp->gauge).room_bytes < 0;
+}
+
 static enum room_limit process_limit(const struct dataplane *dp)
 {
 	static const enum room_limit limits[] = { [LIMIT_OF_PROCESS] = ROOM_PROCESS,

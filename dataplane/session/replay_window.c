@@ -256,6 +256,16 @@ static void free_block(struct replay_table *table, uint32_t block)
 	pool->free = block;
 }
 
+static bool may_grow(const struct replay_pool *pool)
+{
+	/* A pool always gets this many blocks, so that a few sessions can write without losing any. */
+	constexpr uint32_t BLOCK_COUNT_MIN = 256;
+
+	return pool->touched < pool->count &&
+	       (pool->touched < BLOCK_COUNT_MIN ||
+		!__atomic_load_n(&pool->is_growth_barred, __ATOMIC_RELAXED));
+}
+
 /* Takes back the block that was used longest ago, if no copy of its writes can arrive any more or
  * if the pool has no other. The first case keeps the resident memory as small as the load allows.
  */
@@ -271,7 +281,7 @@ static void reclaim_block(struct replay_table *table, uint64_t now_ms)
 	window = &table->windows[pool->loans[block].tag / PLACES];
 	place = pool->loans[block].tag % PLACES;
 	if ((uint32_t)now_ms - pool->loans[block].touched_ms < REPLAY_IDLE_MIN_MS) {
-		if (pool->touched < pool->count)
+		if (may_grow(pool))
 			return;
 		window->has_evictions = true;
 		count_shortage(table->evictions);

@@ -127,6 +127,7 @@ struct replay_loan {
 
 /* Blocks are numbered from 1, so that memory of zeros is an empty index. */
 struct replay_pool {
+	bool is_growth_barred; /* See replay_bar_growth(). It is naturally atomic. */
 	struct replay_slot *slots; /* REPLAY_BLOCK_SLOT_COUNT for each block */
 	struct replay_loan *loans;
 	uint32_t *buckets; /* tag -> first block */
@@ -162,6 +163,14 @@ struct replay_table {
 
 /* 0 or -errno; 'options' may be NULL for defaults. */
 int replay_table_create(struct replay_table **table, const struct replay_options *options);
+
+/* While the node exceeds a limit of memory, the pool touches no new blocks, and so acts as a smaller
+ * one. Any thread may call this.
+ */
+static inline void replay_bar_growth(struct replay_table *table, bool is_barred)
+{
+	__atomic_store_n(&table->pool.is_growth_barred, is_barred, __ATOMIC_RELAXED);
+}
 void replay_table_destroy(struct replay_table *table);
 
 /* From now on the table counts its shortages of windows and blocks in these two counters. */

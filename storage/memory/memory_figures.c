@@ -40,7 +40,7 @@ static const char *const lines_v2[] = { "active_anon", "inactive_anon", "unevict
 
 struct group {
 	char *folder;
-	/* These are opened when the group first has the smallest limit, and stay open for readers. */
+	/* These are opened when the group first has a limit, and stay open for readers. */
 	int files[FILE_COUNT];
 	uint64_t limit_bytes; /* It is naturally atomic. */
 };
@@ -48,7 +48,7 @@ struct group {
 struct memory_files {
 	int statm;
 	int status;
-	const struct group *smallest; /* It is naturally atomic, and NULL without a limit. */
+	const struct group *tightest; /* It is naturally atomic, and NULL without a limit. */
 	size_t group_count;
 	struct group groups[];
 };
@@ -74,6 +74,36 @@ static char *read_text(int fd, char text[TEXT_SIZE])
 
 	text[MAX(size, 0)] = '\0';
 	return text;
+}
+
+/* Adds up the numbers in those lines of 'text' whose first word is one of 'names'. */
+static uint64_t sum_lines(char *text, const char *const *names)
+{
+	uint64_t sum = 0;
+
+	for (char *line; (line = strsep(&text, "\n"));) {
+		const char *word = strsep(&line, " \t");
+
+		for (const char *const *name = names; line && *name; name++)
+			sum += strcmp(word, *name) == 0 ? strtoull(line, nullptr, 10) : 0;
+	}
+	return sum;
+}
+
+static char *read_group_file(const struct group *group, enum group_file file, char text[TEXT_SIZE])
+{
+	return read_text(__atomic_load_n(&group->files[file], __ATOMIC_RELAXED), text);
+}
+
+static uint64_t read_group(const struct group *group, uint64_t limit)
+{
+	char text[TEXT_SIZE];
+	const bool is_v1 = strstr(read_group_file(group, FILE_STAT, text), "total_rss ");
+	const uint64_t listed = sum_lines(text, is_v1 ? lines_v1 : lines_v2);
+	const uint64_t kernel = strtoull(read_group_file(group, FILE_KERNEL, text), nullptr, 10);
+	const uint64_t sockets = strtoull(read_group_file(group, FILE_SOCKETS, text), nullptr, 10);
+
+	return listed + MIN(kernel, limit / KERNEL_SHARE_MAX) + sockets;
 }
 
 /* ---- limits ---- */
@@ -104,28 +134,41 @@ uint64_t memory_figures_group_limit(const char *folder)
 	return limit;
 }
 
-/* A process that has run out of descriptors keeps the limit that it knows. */
+static void set_limit(struct group *group, uint64_t limit)
+{
+	for (size_t i = 0; i < FILE_COUNT; i++) {
+		if (group->files[i] < 0)
+			__atomic_store_n(&group->files[i], open_in(group->folder, use_files[i]),
+					 __ATOMIC_RELAXED);
+	}
+	__atomic_store_n(&group->limit_bytes, MAX(limit, 1), __ATOMIC_RELAXED);
+}
+
+static int64_t room_of(const struct group *group)
+{
+	return (int64_t)group->limit_bytes - (int64_t)read_group(group, group->limit_bytes);
+}
+
+/* A group with a larger limit can still be the tightest, because it has other processes too.
+ * A process that has run out of descriptors keeps the limit that it knows.
+ */
 void memory_figures_follow_limits(struct memory_files *files)
 {
-	struct group *smallest = nullptr;
-	uint64_t limit = UINT64_MAX;
+	const struct group *tightest = nullptr;
 
-	for (size_t i = 0; i < files->group_count; i++) {
-		const uint64_t before = limit;
+	for (struct group *group = files->groups; group < files->groups + files->group_count;
+	     group++) {
+		uint64_t limit = UINT64_MAX;
 
-		if (!lower_to_group(&limit, files->groups[i].folder))
+		if (!lower_to_group(&limit, group->folder))
 			return;
-		if (limit < before)
-			smallest = &files->groups[i];
+		if (limit == UINT64_MAX)
+			continue;
+		set_limit(group, limit);
+		if (!tightest || room_of(group) < room_of(tightest))
+			tightest = group;
 	}
-	for (size_t i = 0; smallest && i < FILE_COUNT; i++) {
-		if (smallest->files[i] < 0)
-			__atomic_store_n(&smallest->files[i],
-					 open_in(smallest->folder, use_files[i]), __ATOMIC_RELAXED);
-	}
-	if (smallest)
-		__atomic_store_n(&smallest->limit_bytes, MAX(limit, 1), __ATOMIC_RELAXED);
-	__atomic_store_n(&files->smallest, smallest, __ATOMIC_RELEASE);
+	__atomic_store_n(&files->tightest, tightest, __ATOMIC_RELEASE);
 }
 
 /* ---- life ---- */
@@ -174,40 +217,10 @@ void memory_figures_close(struct memory_files *files)
 
 /* ---- use ---- */
 
-/* Adds up the numbers in those lines of 'text' whose first word is one of 'names'. */
-static uint64_t sum_lines(char *text, const char *const *names)
-{
-	uint64_t sum = 0;
-
-	for (char *line; (line = strsep(&text, "\n"));) {
-		const char *word = strsep(&line, " \t");
-
-		for (const char *const *name = names; line && *name; name++)
-			sum += strcmp(word, *name) == 0 ? strtoull(line, nullptr, 10) : 0;
-	}
-	return sum;
-}
-
-static char *read_group_file(const struct group *group, enum group_file file, char text[TEXT_SIZE])
-{
-	return read_text(__atomic_load_n(&group->files[file], __ATOMIC_RELAXED), text);
-}
-
-static uint64_t read_group(const struct group *group, uint64_t limit)
-{
-	char text[TEXT_SIZE];
-	const bool is_v1 = strstr(read_group_file(group, FILE_STAT, text), "total_rss ");
-	const uint64_t listed = sum_lines(text, is_v1 ? lines_v1 : lines_v2);
-	const uint64_t kernel = strtoull(read_group_file(group, FILE_KERNEL, text), nullptr, 10);
-	const uint64_t sockets = strtoull(read_group_file(group, FILE_SOCKETS, text), nullptr, 10);
-
-	return listed + MIN(kernel, limit / KERNEL_SHARE_MAX) + sockets;
-}
-
 struct memory_figures memory_figures_read(const struct memory_files *files)
 {
 	static const char *const huge_lines[] = { "HugetlbPages:", nullptr };
-	const struct group *group = __atomic_load_n(&files->smallest, __ATOMIC_ACQUIRE);
+	const struct group *group = __atomic_load_n(&files->tightest, __ATOMIC_ACQUIRE);
 	const uint64_t page_size = (uint64_t)getpagesize();
 	struct memory_figures figures = {};
 	char text[TEXT_SIZE];

@@ -2,7 +2,7 @@
 /* Reads from the kernel how much memory this process and its control group use and may use.
  *
  * The process belongs to a chain of control groups, of version 1 or 2. The figures are those of
- * the group with the smallest limit. That can become another group while the process runs.
+ * the group with the least room. That can become another group while the process runs.
  *
  * Thread safety: one thread calls memory_figures_follow_limits(). Any thread may read meanwhile.
  */

@@ -32,7 +32,9 @@
 /* The items of a cache keep an eighth of what they share with the buffers. */
 #define ITEMS_SHARE_MIN 8
 #define STORE_ITEMS_SIZE_MIN (4 * MIB)
-/* A store's debt can move into the overdraft when values are overwritten, and must not use that up. */
+/* A store owes at most so much. Overwritten values may take the place of slabs that it has repaid,
+ * from the overdraft, and a larger debt would use that up.
+ */
 #define STORE_DEBT_SIZE_MAX (64 * MIB)
 /* Eviction and the closing of stalled connections end a shortage within this time, if they can. */
 #define SHORT_MS_MAX 10000u
@@ -180,16 +182,22 @@ static int64_t room_beside(const struct memory_gauge *gauge, const struct bound 
 	       LOAD(gauge->index_spare_bytes);
 }
 
+/* A store accepts no new client within so many bytes of the ceiling, so a load must end before them. */
+static int64_t edge_of(const struct bound *bound)
+{
+	return MIN(bound->margin / 2, bound->ceiling / 100);
+}
+
 static struct memory_reading reading_of(const struct memory_gauge *gauge, const struct bound *bound)
 {
 	const int64_t used = MAX(bound->own, bound->used - LOAD(gauge->excused_bytes));
-	const int64_t edge = MIN(bound->margin / 2, bound->ceiling / 100);
+	const int64_t essential = bound->essential - (bound->used - used);
 	int64_t room = room_beside(gauge, bound, used);
 	int64_t over = used - bound->limit - excess_of(gauge, bound);
 
 	if (gauge->options.is_store) {
-		room = MIN(room, bound->ceiling - edge - bound->essential);
-		over = MAX(over, bound->essential - bound->ceiling);
+		room = MIN(room, bound->ceiling - edge_of(bound) - essential);
+		over = MAX(over, essential - bound->ceiling);
 	}
 	return (struct memory_reading){ .room_bytes = room, .over_bytes = (uint64_t)MAX(over, 0) };
 }
@@ -244,7 +252,7 @@ bool memory_gauge_is_ample(const struct memory_gauge *gauge)
 struct memory_limit memory_gauge_limit(const struct memory_gauge *gauge)
 {
 	return (struct memory_limit){ LOAD(gauge->limit_kind), LOAD(gauge->limit_bytes),
-				      LOAD(gauge->is_exhausted) };
+				      LOAD(gauge->is_exhausted), LOAD(gauge->over_bytes) > 0 };
 }
 
 /* ---- life ---- */
@@ -328,15 +336,18 @@ uint64_t memory_gauge_patience_ms(const struct memory_gauge *gauge)
 	return LOAD(gauge->patience_ms);
 }
 
-/* Returns how much the items and their borrowers may have under a limit. */
+/* Returns how much the items and their borrowers may have under a limit. The reserve is for this
+ * process's buffers, so what the rest of its group uses comes on top of it.
+ */
 static int64_t allowed_by(const struct memory_gauge *gauge, const struct bound *bound,
 			  bool is_loading)
 {
 	const int64_t held = held_of(gauge, bound);
-	const int64_t beyond_reserve = MAX(bound->used - held - bound->reserve, 0);
+	const int64_t beyond_reserve =
+		MAX(bound->own - held - bound->reserve, 0) + bound->used - bound->own;
 
 	if (is_loading)
-		return bound->ceiling - (bound->essential - held) - STEP_SIZE;
+		return bound->ceiling - edge_of(bound) - (bound->essential - held) - STEP_SIZE;
 	return bound->limit - bound->margin - bound->reserve - roundup(beyond_reserve, STEP_SIZE);
 }
 

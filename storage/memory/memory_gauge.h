@@ -35,7 +35,7 @@ struct item_memory;
 struct memory_gauge;
 
 struct memory_gauge_options {
-	/* This is node.memory_max, or 0. A node needs one of these two to have a gauge. */
+	/* This is node.memory_max, or 0. A node has a gauge only if this or 'machine_bytes' is set. */
 	uint64_t process_bytes;
 	/* The machine has so much memory beside its reserved huge pages. 0 means that it is unknown. */
 	uint64_t machine_bytes;
@@ -93,6 +93,8 @@ struct memory_limit {
 	uint64_t bytes;
 	/* Memory has been short for so long that only an operator can help. */
 	bool is_exhausted;
+	/* The node uses more than one of its limits allows. */
+	bool is_exceeded;
 };
 
 /* Returns the limit that the node is nearest to. */

@@ -442,6 +442,8 @@ static int lock_name(struct snapshot_file *file)
 			      .l_len = 1 };
 	char folder[PATH_MAX];
 
+	if (file->folder_fd >= 0)
+		close(file->folder_fd);
 	folder_of(folder, file->path);
 	file->folder_fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (file->folder_fd < 0 || fcntl(file->folder_fd, F_OFD_SETLK, &lock) != 0)
@@ -524,6 +526,8 @@ static void follow_given(struct snapshot_file *file)
 	strcpy(file->path,
 	       is_resolved && examine(file, path) != SNAPSHOT_IS_OTHER ? path : file->given);
 	name_temporary(file);
+	/* If another node has that name, its temporary file refuses the save. */
+	lock_name(file);
 }
 
 static bool is_unused(const struct snapshot_file *file)
@@ -671,7 +675,10 @@ int snapshot_file_commit(struct snapshot_file *file, struct snapshot_head *head,
 	snapshot_file_adopt(file, file->fd, file->id);
 	close(file->fd);
 	file->fd = -1;
-	open_temporary(file, false); /* If this fails, the next save tries again. */
+	/* Other hosts see only the lock on the next file, so that must not wait for the disk. If this
+	 * fails, the next save tries again.
+	 */
+	open_temporary(file, false);
 	result = snapshot_file_sync_folder(file->path);
 	if (result == 0 && !is_own(snapshot_file_look(file)))
 		return -ESTALE;

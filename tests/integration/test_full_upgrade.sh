@@ -69,12 +69,12 @@ test_a_fuller_store_of_0_6_0_opens_whole() {
 
 # That release lets a store fill its container, far beyond what this one would accept.
 test_a_store_that_nearly_fills_its_container_opens_whole() {
-	local items options=(--set storage.memory=192M)
+	local items options=(--set storage.memory=160M)
 	use_release "$LAST_RELEASE"
 	limited_prepare 320
 	GODWITD=$OLD_GODWITD limited_start "${options[@]}"
 	keys fill 1000 10000
-	expect_equal "counters" "$(flood 3400k)" accepted
+	expect_equal "counters" "$(flood 4M)" refused
 	items=$(ctl a count)
 	echo "# $items items, $(resident_mib) MiB resident"
 	expect_at_most "resident MiB" 270 "$(resident_mib)"

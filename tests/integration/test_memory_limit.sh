@@ -94,6 +94,20 @@ test_a_store_keeps_within_the_memory_of_its_machine() {
 	expect_full_at machine "memory in its machine"
 }
 
+test_a_save_into_memory_does_not_get_a_full_store_killed() {
+	local folder
+	limited_prepare 192
+	[ "$(stat -f -c %T /dev/shm)" = tmpfs ] && [ "$(df -m --output=avail /dev/shm | tail -n 1)" -gt 192 ] || skip "/dev/shm is no large tmpfs"
+	folder=$(mktemp -d -p /dev/shm)
+	limited_start --set storage.snapshot="$folder/items"
+	keys fill 4000
+	ctl a snapshot save >"$WORK/output" 2>&1 || true
+	rm -r "$folder"
+	logged a 'cannot save.*put the directory on a disk' || fail "the log does not name the cause"
+	keys verify
+	node_kill a
+}
+
 # LXC shows the limit as the memory of the machine.
 test_a_limit_that_equals_the_machine_counts() {
 	limited_prepare 2048

@@ -229,7 +229,8 @@ static void plan_memory(struct planning *p)
 		p->mistakes++;
 		return;
 	}
-	p->plan->huge_pages = page_plan_gets_huge_pages(p->options, p->host);
+	p->plan->huge_pages =
+		p->options->may_get_huge_pages && page_plan_gets_huge_pages(p->options, p->host);
 	if (memory_plan_needs_huge_pages(p->options) && !page_plan_fits_group(p->options, p->host))
 		refuse_huge_pages_beyond_group(p);
 	if (p->plan->huge_pages && p->options->node_memory_max)

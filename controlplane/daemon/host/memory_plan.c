@@ -122,7 +122,7 @@ uint64_t memory_plan_reserve(const struct options *options)
 {
 	const uint64_t limit = options->node_memory_max;
 
-	/* Such a node cannot start without a page for each slab, so it asks for no more than it is sure to fill. */
+	/* A node that requires huge pages cannot start without a page for each slab, so it asks for no more than it is sure to fill. */
 	if (memory_plan_needs_huge_pages(options))
 		return worst_case(options);
 	return reserve_of(options, limit) + margin_of(options, limit);
@@ -143,6 +143,8 @@ static uint64_t shared_size_min(const struct options *options)
  *
  * A number of partitions that the node has found must not keep it from starting. A partition needs
  * its room only when it has items here, and a small member holds few partitions.
+ *
+ * Under a limit that the operator has not asked for, a node needs only its reserve and some items.
  */
 static uint64_t needed_size(const struct options *given)
 {
@@ -153,6 +155,8 @@ static uint64_t needed_size(const struct options *given)
 	    options.storage_partitions <= PARTITIONS_FOR_ALL_MAX)
 		options.storage_partitions =
 			RTE_MIN(options.storage_partitions, OPTION_PARTITIONS_USUAL);
+	if (is_left_out(&options, "node.memory_max"))
+		return memory_plan_reserve(&options) + ITEMS_SIZE_MIN;
 	return RTE_MAX(memory_plan_reserve(&options), unconnected_worst_case(&options) / 2) +
 	       shared_size_min(&options);
 }
@@ -183,7 +187,7 @@ static void refuse(const struct options *options, FILE *errors)
 			"M: raise %sthe limit of its container or control group, of which it "
 			"uses 95 %%, or lower %s%sdata.workers, storage.capacity or "
 			"storage.value_size_max",
-			limit / MIB, (limit - shared_size_min(options)) / MIB,
+			limit / MIB, (limit - RTE_MIN(limit, shared_size_min(options))) / MIB,
 			options->node_memory_max / MIB,
 			is_left_out(options, "node.memory_max") ? "" : "this option or ",
 			options_listener_count(options) > 0 ? "tcp.connections, " : "",

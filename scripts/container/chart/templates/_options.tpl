@@ -123,7 +123,7 @@
 {{- end -}}
 
 {{- if $values.tls.enabled -}}
-  {{- /* The node reserves 64 KiB for each connection with TLS. This gives them at most an eighth of the memory. */ -}}
+  {{- /* A connection with TLS can take 64 KiB. This gives them at most an eighth of the memory. */ -}}
   {{- if not (include "godwit.isGiven" (list $values "tcp.connections")) -}}
     {{- $_ := set $options "tcp.connections" (include "godwit.memoryMiB" . | mul 2 | min 10000) -}}
   {{- end -}}

@@ -299,6 +299,21 @@ static void an_evicted_write_is_not_executed_again(void)
 	replay_table_destroy(table);
 }
 
+static void a_pool_does_not_grow_while_the_node_exceeds_its_limit(void)
+{
+	struct replay_table *table = make(2000, 4000);
+
+	replay_bar_growth(table, true);
+	for (uint64_t token = 1; token <= 1000; token++)
+		CU_ASSERT_EQUAL(write_once(table, token, 1, 16, T0), REPLAY_NEW);
+	CU_ASSERT_EQUAL(table->pool.touched, 256);
+	replay_bar_growth(table, false);
+	for (uint64_t token = 1001; token <= 1100; token++)
+		CU_ASSERT_EQUAL(write_once(table, token, 1, 16, T0), REPLAY_NEW);
+	CU_ASSERT(table->pool.touched > 256);
+	replay_table_destroy(table);
+}
+
 static void an_open_write_outlives_its_block(void)
 {
 	struct replay_table *table = make(16, 1);
@@ -575,6 +590,7 @@ int main(void)
 		UNIT_TEST(own_clients_have_windows_in_reserve),
 		UNIT_TEST(all_sessions_write_steadily_in_little_memory),
 		UNIT_TEST(an_evicted_write_is_not_executed_again),
+		UNIT_TEST(a_pool_does_not_grow_while_the_node_exceeds_its_limit),
 		UNIT_TEST(an_open_write_outlives_its_block),
 		UNIT_TEST(long_replies_give_their_blocks_back),
 		UNIT_TEST(old_blocks_are_reused_before_new_ones),

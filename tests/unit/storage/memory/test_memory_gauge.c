@@ -282,6 +282,51 @@ static void only_the_process_counts_against_the_machine(void)
 	close_in_group(memory);
 }
 
+static void a_neighbour_does_not_use_up_the_reserve(void)
+{
+	struct item_memory *memory = open_in_group(store, 100);
+
+	CU_ASSERT_EQUAL(settle(memory, 6, 0, 1000), SHARED_MIB);
+	gauge_files_put(&files, "memory.stat", "active_anon 16777216\n");
+	CU_ASSERT_EQUAL(settle(memory, 6, 0, 1010), SHARED_MIB - 10);
+	close_in_group(memory);
+}
+
+static void neighbours_do_not_keep_the_clients_of_a_store_out(void)
+{
+	struct item_memory *memory = open_in_group(store, 100);
+
+	settle(memory, 16, 0, 1000);
+	gauge_files_put(&files, "memory.stat", "active_anon 110000000\n");
+	settle(memory, 16, 0, 2000);
+	CU_ASSERT(room_mib() < 0);
+	settle(memory, 16, 0, 12000);
+	CU_ASSERT(room_mib() > 0);
+	close_in_group(memory);
+}
+
+static void the_group_with_the_least_room_counts(void)
+{
+	struct gauge_files service, slice;
+	struct memory_files *figures;
+	char folders[2 * sizeof(service.folder)];
+
+	gauge_files_open(&service, 100, (const char *const[]){ "memory.stat", NULL });
+	gauge_files_open(&slice, 200, (const char *const[]){ "memory.stat", NULL });
+	const int size = sprintf(folders, "%s%c%s", service.folder, '\0', slice.folder) + 1;
+
+	CU_ASSERT_FATAL(memory_figures_open(&figures, service.folder,
+					    (struct memory_groups){ folders, (size_t)size },
+					    false) == 0);
+	CU_ASSERT(memory_figures_read(figures).group_limit_bytes < GAUGE_MIB(110));
+	gauge_files_put(&slice, "memory.stat", "active_anon 157286400\n");
+	memory_figures_follow_limits(figures);
+	CU_ASSERT_EQUAL(memory_figures_read(figures).group_bytes, GAUGE_MIB(150));
+	memory_figures_close(figures);
+	gauge_files_close(&service);
+	gauge_files_close(&slice);
+}
+
 /* The ceiling of that group is 104 MiB. */
 static void a_load_may_fill_the_group_and_clients_are_served_afterwards(void)
 {
@@ -289,12 +334,12 @@ static void a_load_may_fill_the_group_and_clients_are_served_afterwards(void)
 
 	CU_ASSERT_EQUAL(settle(memory, 10, 0, 1000), SHARED_MIB);
 	CU_ASSERT_FALSE(memory_gauge_set_loading(files.gauge, true));
-	CU_ASSERT_EQUAL(settle(memory, 10, 0, 1001), 92);
+	CU_ASSERT_EQUAL(settle(memory, 10, 0, 1001), 91);
 	CU_ASSERT_TRUE(memory_gauge_set_loading(files.gauge, true));
-	CU_ASSERT_EQUAL(take_all(memory, item_memory_take), 92);
+	CU_ASSERT_EQUAL(take_all(memory, item_memory_take), 91);
 	memory_gauge_set_loading(files.gauge, false);
-	settle(memory, 102, 0, 1002);
-	CU_ASSERT_EQUAL(item_memory_debt_bytes(memory) >> 20, 92 - SHARED_MIB);
+	settle(memory, 101, 0, 1002);
+	CU_ASSERT_EQUAL(item_memory_debt_bytes(memory) >> 20, 91 - SHARED_MIB);
 	CU_ASSERT(memory_gauge_ask(files.gauge).room_bytes > 0);
 	CU_ASSERT_EQUAL(memory_gauge_ask(files.gauge).over_bytes, 0);
 	gauge_files_set_resident(&files, 105);
@@ -368,6 +413,9 @@ int main(void)
 		UNIT_TEST(the_items_follow_the_limit_of_the_group),
 		UNIT_TEST(a_throttling_limit_counts_too),
 		UNIT_TEST(only_the_process_counts_against_the_machine),
+		UNIT_TEST(a_neighbour_does_not_use_up_the_reserve),
+		UNIT_TEST(neighbours_do_not_keep_the_clients_of_a_store_out),
+		UNIT_TEST(the_group_with_the_least_room_counts),
 		UNIT_TEST(a_load_may_fill_the_group_and_clients_are_served_afterwards),
 		UNIT_TEST(the_overdraft_ends_at_the_ceiling),
 		UNIT_TEST(a_store_owes_less_than_its_overdraft_holds),

@@ -34,6 +34,7 @@ static void fixture_init(struct fixture *f, uint32_t cpus, uint64_t huge_pages)
 	f->host.memory_bytes = f->host.machine_bytes = 8 * GIB;
 	f->host.huge_page_bytes = 2 << 20;
 	f->host.huge_pages_free = huge_pages;
+	f->options.may_get_huge_pages = huge_pages > 0; /* until memory_plan_choose_limit() decides */
 }
 
 static void set(struct fixture *f, const char *pair)
