@@ -32,6 +32,10 @@ resident_mib() {
 	awk '/^VmRSS/ { print int($2 / 1024) }' "/proc/$(node_pid a)/status"
 }
 
+cpu_ticks() {
+	awk '{ print $14 + $15 }' "/proc/$(node_pid a)/stat"
+}
+
 # flood COUNT: writes so many counters, and prints whether one was refused.
 flood() {
 	in_net a "$BUILD/godwit-bench" --server 127.0.0.1 --load "$1" --value-size 8 --ops 32 --duration 0 --timeout 30s --allow-missing \

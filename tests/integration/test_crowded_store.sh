@@ -43,6 +43,11 @@ test_two_workers_fill_half_of_a_small_container() {
 	expect_no_kill a
 }
 
+# has_share_of_four NODE: it owns three quarters of an even share, which is what has_share asks of three nodes.
+has_share_of_four() {
+	ctl a partitions | awk -v node="$1" '$1 ~ /^[0-9]+$/ { all++; own += $2 == node } END { exit !(own && 16 * own >= 3 * all) }'
+}
+
 # survive_everything VALUE-SIZE DATA-MIB: each node is full with at least so much data.
 survive_everything() {
 	local node three=10.77.0.1,10.77.0.2,10.77.0.3
@@ -67,7 +72,7 @@ survive_everything() {
 	member_launch d
 	burst 1000
 	# The strict check would not pass, because three nodes have no room to replace the copies of a fourth.
-	wait_until 60 has_share d
+	wait_until 60 has_share_of_four d
 	wait_until 60 has_copies a 2
 	keys $three,10.77.0.4 fill "$1"
 	keys $three,10.77.0.4 verify

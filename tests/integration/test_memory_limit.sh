@@ -45,6 +45,7 @@ test_a_store_follows_a_limit_down_and_up() {
 
 # The new limit leaves the items less than they have.
 test_a_store_beyond_a_lowered_limit_keeps_its_items_and_serves() {
+	local ticks
 	limited_prepare 384
 	limited_start
 	keys fill 4000 40000
@@ -55,6 +56,9 @@ test_a_store_beyond_a_lowered_limit_keeps_its_items_and_serves() {
 	keys overwrite
 	keys overwrite
 	keys verify
+	ticks=$(cpu_ticks)
+	sleep 2
+	expect_at_most "ticks of CPU in two idle seconds" $(($(cpu_ticks) - ticks)) 40
 	keys delete
 	keys fill 4000
 	expect_at_most "new keys after the deletes" 4000 "$KEYS"
