@@ -45,12 +45,13 @@ test_a_store_follows_a_limit_down_and_up() {
 
 # The new limit leaves the items less than they have.
 test_a_store_beyond_a_lowered_limit_keeps_its_items_and_serves() {
-	local ticks
+	local limit ticks
 	limited_prepare 384
 	limited_start
 	keys fill 4000 40000
-	group_limit a $(($(resident_mib) + 10))
-	wait_until 20 has_limit '1[0-9][0-9]'
+	limit=$(($(resident_mib) + 10))
+	group_limit a $limit
+	wait_until 20 has_limit $((limit * 95 / 100))
 	keys fill 4000
 	expect_at_most "new keys" "$KEYS" 1000
 	keys overwrite
