@@ -206,7 +206,7 @@ static void look_at_own_refusals(struct full_watch *watch, const struct refusal_
 	if (facts->limit != ROOM_NO_LIMIT)
 		watch->limit = facts->limit;
 	else if (before == ROOM_NO_LIMIT) /* A large value did not fit, or items have gone since. */
-		watch->limit = ROOM_MEMORY;
+		watch->limit = facts->process_limit ?: ROOM_MEMORY;
 	if (watch->limit != before)
 		tell_full(watch, facts);
 	health->troubles |= NODE_TROUBLE_FULL;
@@ -274,6 +274,7 @@ static void look_at_refusals(struct health_watch *watch, const struct health_sou
 	}
 	dataplane_room(source->dataplane, DATAPLANE_ANY_PARTITION, &room);
 	facts.used_bytes = room.used_bytes;
+	facts.process_limit = room.spare_bytes == 0 ? room.process_limit : ROOM_NO_LIMIT;
 	full_watch_look(&watch->refusals, &facts, health);
 }
 

@@ -49,6 +49,8 @@ struct refusal_facts {
 	/* A full backup has caused this many of those answers. This counter must be read after 'no_space'. */
 	uint64_t for_backup;
 	enum room_limit limit;
+	/* This limit of the process leaves the items less than storage.memory, or it is ROOM_NO_LIMIT. */
+	enum room_limit process_limit;
 	/* This is the id of the backup that has caused the latest refusal, or 0 if that is not known. */
 	uint64_t backup;
 	const char *backup_name;

@@ -100,6 +100,20 @@ static void an_owner_names_its_full_backup_and_is_not_full_itself(void)
 	stage_end(&stage);
 }
 
+/* A large value was refused, so the node is at no limit when the watch looks. */
+static void a_node_that_its_container_binds_names_that(void)
+{
+	struct stage stage;
+
+	stage_begin(&stage);
+	stage.facts.process_limit = ROOM_GROUP;
+	pass(&stage, 50, 10, 3);
+	CU_ASSERT_EQUAL(stage.health.limit, ROOM_GROUP);
+	CU_ASSERT_EQUAL(times_logged(&stage, "more memory in its container"), 1);
+	CU_ASSERT_EQUAL(times_logged(&stage, "storage.memory"), 0);
+	stage_end(&stage);
+}
+
 static void a_full_node_names_the_option_that_helps(void)
 {
 	struct stage stage;
@@ -258,6 +272,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(an_event_happens_until_it_was_not_counted_for_a_while),
 		UNIT_TEST(an_owner_names_its_full_backup_and_is_not_full_itself),
+		UNIT_TEST(a_node_that_its_container_binds_names_that),
 		UNIT_TEST(a_full_node_names_the_option_that_helps),
 		UNIT_TEST(a_node_is_full_only_until_it_has_freed_a_reserve),
 		UNIT_TEST(a_backup_is_full_only_until_it_has_freed_a_reserve),
