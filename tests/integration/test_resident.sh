@@ -112,7 +112,7 @@ test_a_target_counts_what_its_index_has_borrowed() {
 	wait_until $READY_S_MAX logged a/1 'cluster: member '
 	load 17k 4000 --server 127.0.0.1
 	NODE_DEFAULTS=(--set data.idle=adaptive)
-	socket_node 2 "${members[@]}" --set cluster.join=127.0.0.1:7800 --set node.memory_max=113M --set storage.capacity=1000000
+	socket_node 2 "${members[@]}" --set cluster.join=127.0.0.1:7800 --set node.memory_max=124M --set storage.capacity=1000000
 	expect_match "storage.memory" "$(cat "$(node_log a/2)")" 'memory_mib=(6[0-9]|7[0-4]) '
 	wait_until 30 sees_states a "n1=alive n2=alive "
 	ctl a migrate 0 n2 --no-wait >"$WORK/output"

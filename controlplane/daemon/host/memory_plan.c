@@ -102,14 +102,20 @@ static uint64_t margin_of(const struct options *options, uint64_t limit)
 	return RTE_MIN(margin, worst_case(options) / 4) / MIB * MIB;
 }
 
+/* The program itself is always there, so only the buffers count by their share. */
+static uint64_t likely_part(uint64_t worst_size)
+{
+	return PROGRAM_SIZE + (worst_size - PROGRAM_SIZE) / STORE_RESERVE_SHARE;
+}
+
 /* Returns what items never get, even while the buffers are empty. A cache evicts when its buffers
  * grow. A store cannot, and neither does eviction give reserved huge pages back.
  */
 static uint64_t reserve_of(const struct options *options, uint64_t limit)
 {
-	const uint64_t pools = unconnected_worst_case(options) / STORE_RESERVE_SHARE;
+	const uint64_t pools = likely_part(unconnected_worst_case(options));
 	const uint64_t all =
-		RTE_MIN(worst_case(options) / STORE_RESERVE_SHARE, limit / CONNECTIONS_LIMIT_SHARE);
+		RTE_MIN(likely_part(worst_case(options)), limit / CONNECTIONS_LIMIT_SHARE);
 	const uint64_t wanted = RTE_MAX(pools, all);
 	const uint64_t size = RTE_MIN(wanted, limit / 2) / MIB * MIB;
 
