@@ -80,7 +80,7 @@ test_a_node_that_was_made_smaller_starts_without_its_replicas() {
 	PRODUCTION_OPTIONS+=(--set storage.memory=48M)
 	production_start c
 	logged c 'its saved replicas do not fit' || fail "the file has fitted"
-	wait_until 60 has_share c
+	wait_until 60 eval '! owns a c 0'
 	expect_all_items
 }
 
