@@ -373,6 +373,9 @@ struct option_range cluster_find_copy_options(const struct cluster *cluster, boo
  */
 bool cluster_is_cache(const struct cluster *cluster);
 
+/* Whether a partition that no running node has is likely to be in a second snapshot. This node takes its own settings for those of all members. */
+bool cluster_saves_replicas(const struct cluster *cluster);
+
 /* --- Voters (cluster_voters.c) --- */
 
 /* Checks that the table can be changed, as a move requires. Returns 0, or -EAGAIN and a sentence in

@@ -408,6 +408,9 @@ int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *data
 {
 	if (!daemon)
 		return 0;
+	if (!daemon->found.exists)
+		log_info(daemon->options.log, "snapshot", "finds no file, and starts empty",
+			 "path=\"%s\"", snapshot_file_path(daemon->file));
 	if (daemon->found.is_dropped) {
 		snapshot_reader_close(&daemon->found.reader);
 	} else if (daemon->found.exists) {

@@ -153,6 +153,12 @@ static void check_dead(struct findings *f, const struct member *member)
 				    "good, run godwitctl cluster remove %s --is-off",
 				    node->name, uncopied, backup->node.name, node->name,
 				    node->name);
+	else if (cluster_saves_replicas(f->cluster))
+		cluster_check_found(f, "member_dead",
+				    "%s is dead, and no running node has %u of its partitions: start "
+				    "it again. If it is off for good, run godwitctl cluster remove "
+				    "%s --is-off, which restores them from the saved replicas",
+				    node->name, uncopied, node->name);
 	else if (cluster_config_of(f->cluster)->has_snapshots ||
 		 cluster_awaits_first_table(f->cluster) || node->health.troubles & NODE_TROUBLE_OFFERS)
 		cluster_check_found(f, "member_dead",
@@ -237,7 +243,8 @@ static void check_awaited(struct findings *f)
 		else if (holder && !cluster_is_changing_places(f->cluster, p))
 			cluster_check_found(f, "awaited",
 					    "this node owns partition %u, but the dead member %s "
-					    "may have its data: start that member again, or run "
+					    "may have its data: start that member again, remove it "
+					    "with --is-off, or run "
 					    "godwitctl partition claim %u --accept-data-loss",
 					    p, holder->node.name, p);
 	}

@@ -39,6 +39,12 @@ static int refuse_owner(const struct cluster *cluster, const char *name, char *e
 			      "the replicas of %s have not taken over its %u partitions yet: %s; "
 			      "or, if it is off for good, run godwitctl cluster remove %s --is-off",
 			      name, owned, advise_waiting(cluster), name);
+	if (cluster_saves_replicas(cluster))
+		return refuse(error, -EBUSY,
+			      "%s owns %u partitions that no running node has: start it again; or, "
+			      "if it is off for good, run godwitctl cluster remove %s --is-off, "
+			      "which restores them from the saved replicas",
+			      name, owned, name);
 	if (cluster_sees_majority(cluster))
 		return refuse(error, -EBUSY,
 			      "%s owns %u partitions, and has the only copy of them: start it "
@@ -147,7 +153,8 @@ int cluster_give_up(struct cluster *cluster, const char *name, char *error)
 	log_warning(cluster_log(cluster), "cluster",
 		    cluster_backups_wanted(cluster) > 0
 			    ? "removes a member that the operator reported as off for good: its "
-			      "partitions without a replica are lost"
+			      "partitions without a running replica come from the other members' "
+			      "snapshots, or else are lost"
 			    : "removes a member that the operator reported as off for good: its "
 			      "data is lost",
 		    "node=%s partitions=%u", name, cluster_count_uncopied(cluster, id));

@@ -3,6 +3,7 @@
 #include "controlplane/membership/membership_parts.h"
 
 #include <math.h>
+#include <sys/param.h>
 
 /* ---- suspicion ---- */
 
@@ -135,10 +136,11 @@ void membership_remove(struct membership *membership, uint64_t now_ms,
 	if (member_state(member) == MEMBER_REMOVED) {
 		rumor = member->rumor;
 		rumor.is_ordered = event->is_ordered;
+		rumor.generation = MAX(rumor.generation, event->generation);
 		membership_take_rumor(membership, now_ms, &rumor, actions);
 		return;
 	}
-	rumor.generation = member->node.generation;
+	rumor.generation = MAX(member->node.generation, event->generation);
 	rumor.incarnation = member->node.incarnation;
 	rumor.from_count = 1;
 	rumor.from[0] = membership_self_member(membership)->node.id;

@@ -138,6 +138,8 @@ void recovery_recall_saved_table(struct cluster *cluster)
 	for (uint32_t p = 0; p < table->partition_count; p++) {
 		if (node_instance_equals(&table->entries[p].owner, &saver))
 			partition_set_add(&offers->saved.own, p);
+		if (table->entries[p].owner.id != saver.id)
+			partition_set_add(&offers->saved.foreign, p);
 		offers->saved.epochs[p] = table->entries[p].epoch;
 	}
 	free(table);
@@ -148,7 +150,7 @@ bool recovery_is_saved_replica(const struct cluster *cluster, uint32_t partition
 {
 	const struct recovery_saved_table *saved = &recovery_of(cluster)->offers.saved;
 
-	return saved->copies > 1 && !partition_set_has(&saved->own, partition) &&
+	return saved->copies > 1 && partition_set_has(&saved->foreign, partition) &&
 	       epoch_last <= saved->epochs[partition];
 }
 

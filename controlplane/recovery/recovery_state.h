@@ -42,7 +42,10 @@ struct recovery_partition {
 /* What the table said when this node's file was saved. It is all 0 for a file without a table. */
 struct recovery_saved_table {
 	struct raft_position position;
-	struct partition_set own; /* This node owned these partitions. */
+	/* The process that saved owned these partitions. */
+	struct partition_set own;
+	/* Other nodes owned these. The rest waited for this node to recover them. */
+	struct partition_set foreign;
 	uint32_t epochs[PARTITION_COUNT_MAX];
 	struct partition_loss loss;
 	uint32_t copies;

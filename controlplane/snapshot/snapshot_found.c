@@ -44,8 +44,7 @@ void snapshot_found_warn(const struct snapshot_found *found, const char *path,
 			log, "snapshot",
 			"a member of a cluster has saved this file, but this node has no "
 			"cluster.listen: it runs by itself, with at most that member's items. If "
-			"that "
-			"is a mistake, start it with its cluster options. The first write or "
+			"that is a mistake, start it with its cluster options. The first write or "
 			"godwitctl snapshot save renames the file to FILE.DATE: then stop the node "
 			"and swap the two files, or the cluster loses these items",
 			"path=\"%s\"", path);

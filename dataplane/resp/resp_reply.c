@@ -66,7 +66,8 @@ struct resp_reply resp_failure(uint8_t outcome, uint8_t status)
 			"ERR string exceeds maximum allowed size (storage.value_size_max)");
 	case WIRE_NO_SPACE:
 		return resp_refusal(FRONT_REFUSAL_NO_MEMORY,
-				    "OOM command not allowed when used memory > 'storage.memory'.");
+				    "OOM command not allowed when used memory > the node's limit, "
+				    "which godwitctl cluster check names.");
 	case WIRE_TOO_FEW_COPIES:
 		return resp_refusal(
 			FRONT_REFUSAL_CLUSTER,

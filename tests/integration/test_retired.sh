@@ -77,6 +77,28 @@ test_a_cache_that_has_left_stays_out_until_it_is_let_in() {
 	leave_and_return
 }
 
+# No snapshot knows the process of c that has run between the two power cuts.
+test_a_host_that_is_removed_after_two_power_cuts_stays_out() {
+	local node
+	production_form
+	store_sizes a
+	ctl a snapshot save >"$WORK/output" 2>&1
+	for _ in first second; do
+		kill -STOP "$(node_pid a)" "$(node_pid b)" "$(node_pid c)"
+		for node in a b c; do
+			node_kill $node
+		done
+		production_start a b
+		[ -e "$WORK/was_cut" ] || { production_start c && wait_until 60 cluster_value_is c node.serving True; }
+		touch "$WORK/was_cut"
+	done
+	wait_until 60 eval 'ctl a cluster check 2>&1 | grep -q "remove c --is-off, which restores them from the saved replicas"'
+	wait_until 60 ctl a cluster remove c --is-off >"$WORK/output" 2>&1
+	wait_until 60 owns a c 0
+	production_launch c --set node.name=c
+	expect_to_end_retired c
+}
+
 # The host first boots while all members are off too, and so continues its cluster by itself.
 remove_while_off() {
 	local node

@@ -221,6 +221,28 @@ SCENE(a_file_keeps_a_partition_that_lacks_a_replica, WITH_DISKS, .copies = 2, .n
 	sim_repair(sim);
 }
 
+/* Node 0 saves while the table still names its last process, because it waits for node 1. */
+SCENE(a_partition_that_waits_for_its_recovery_is_no_replica, WITH_DISKS, .copies = 2,
+      .node_count = 3, .layout = &(struct sim_layout){ .witnesses = 1u << 2 })
+{
+	prepare(sim);
+	let_clients_rest(sim);
+	save_at(sim, 0);
+	crash_all(sim);
+	sim_restart_node(sim, 0);
+	sim_restart_node(sim, 2);
+	run_ms(sim, 20000);
+	CU_ASSERT_EQUAL(
+		sim_node_claim(node_at(sim, 0), sim->now_us, 1, &(struct partition_claims){}), 0);
+	sim->is_given_up[1] = sim->is_loss_accepted[1] = true;
+	RUN_UNTIL(sim, 30000, serves(sim, 0, 1));
+	save_at(sim, 0);
+	sim_crash_node(sim, 0);
+	sim_restart_node(sim, 0);
+	CU_ASSERT_PTR_NOT_NULL(snapshot_restore_row(node_at(sim, 0)->snapshots->restore, 0));
+	start_all(sim);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -232,6 +254,7 @@ int main(void)
 		UNIT_TEST(a_node_leaves_only_when_the_new_replicas_are_saved),
 		UNIT_TEST(a_node_that_has_left_saves_no_copy),
 		UNIT_TEST(a_file_keeps_a_partition_that_lacks_a_replica),
+		UNIT_TEST(a_partition_that_waits_for_its_recovery_is_no_replica),
 		{ 0 },
 	};
 

@@ -398,6 +398,27 @@ static void a_host_that_was_removed_while_off_stays_out(void)
 	end();
 }
 
+/* The record of b is put back to its first process, as a snapshot from that time would do. */
+static void a_removal_covers_a_process_that_only_the_table_knows(void)
+{
+	uint64_t first;
+
+	begin();
+	first = cluster_self(b.cluster)->generation;
+	switch_off(&b);
+	expect_b_to_join();
+	switch_off(&b);
+	run_for(20'000);
+	struct member *member = (struct member *)(uintptr_t)membership_find(
+		cluster_members(a.cluster), node_id_of_name(b.name));
+
+	member->node.generation = member->rumor.generation = first;
+	remove_b();
+	boot(&b);
+	expect_b_to_end_retired(MEMBER_REMOVED);
+	end();
+}
+
 /* Otherwise a member that has missed how b was let in would retire it again by the old removal. */
 static void a_process_announces_its_last_admission(void)
 {
@@ -483,6 +504,7 @@ int main(void)
 		UNIT_TEST(a_bare_goodbye_retires_nobody),
 		UNIT_TEST(a_missing_snapshot_after_a_bare_goodbye_retires_nobody),
 		UNIT_TEST(a_host_that_was_removed_while_off_stays_out),
+		UNIT_TEST(a_removal_covers_a_process_that_only_the_table_knows),
 		UNIT_TEST(a_process_announces_its_last_admission),
 		UNIT_TEST(starts_out_of_reach_do_not_undo_a_removal),
 		UNIT_TEST(no_member_joins_through_a_retired_host),

@@ -4,7 +4,7 @@
 
 #define NOT_DONE "-TRYAGAIN not done~"
 #define UNKNOWN "-ERR may be done or not: read before you repeat it"
-#define FULL "-OOM command not allowed~'storage.memory'."
+#define FULL "-OOM command not allowed~names."
 #define PARTLY_FULL "-OOM some writes found no room~before you repeat it"
 
 /* Node 0 owns the key "own". Node 1 owns "k" and "far". */
