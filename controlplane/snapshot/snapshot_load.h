@@ -20,8 +20,8 @@ struct snapshot_load_options {
 		item_value_size_max; /* a larger value was in parts; 0 = as large as an item can be */
 	bool is_evicting;            /* what does not fit is left out, as eviction would do */
 	bool keeps_reserve; /* A store's items do not take the room that its buffers will need. */
-	bool is_limited;             /* the node's pools are sized for a limit */
-	const int *signal; /* not 0: a signal came, and the load is to end. Naturally atomic */
+	bool is_limited;    /* the node's pools are sized for a limit */
+	const int *signal;  /* not 0: a signal came, and the load is to end. Naturally atomic */
 	/* Called again and again while the workers are busy: it lets time pass. */
 	void (*wait)(void *context);
 	/* Called after each section, also when the disk is too slow to keep the workers busy. 'items' were loaded so far. May be NULL. */
