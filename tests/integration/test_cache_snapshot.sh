@@ -7,7 +7,7 @@ export GODWIT_SERVER=127.0.0.1
 
 start_cache() {
 	node_start a --set data.port.kind=socket --set data.address=127.0.0.1/8 --set storage.mode=cache \
-		--set storage.snapshot="$WORK/snapshot" "$@"
+		--set storage.snapshot="$WORK/snapshot"
 }
 
 # Leaves a running cache that has loaded the value "old" from the file of a clean stop.
