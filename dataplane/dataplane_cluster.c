@@ -36,6 +36,8 @@ int dataplane_set_users(struct dataplane *dp, const struct users *users, const u
 	__atomic_store_n(&dp->shared->access, access, __ATOMIC_RELEASE);
 	if (!before)
 		return 0;
+	for (uint32_t i = 0; i < dp->options.worker_count; i++)
+		bell_ring(&dp->workers[i].core->bell);
 	reclaim_retire(dp->old_access, before, 0);
 	reclaim_poll(dp->old_access, UINT32_MAX);
 	bell_ring(&dp->shared->housekeeper);

@@ -113,7 +113,6 @@ int dataplane_front_create(struct front_node **result, struct dataplane *dp,
 	node->shared = dp->shared;
 	node->dialects[DIALECT_MEMCACHED] = &memcached_dialect;
 	node->limits = options->limits;
-	node->networks = options->networks;
 	node->settings = options->settings;
 	node->memory_limit_bytes = dp->options.memory_limit_bytes;
 	node->gauge = dp->gauge;

@@ -16,7 +16,6 @@ struct dataplane_front_options {
 	 * 'spares_kernel' itself, and ignores their values here.
 	 */
 	struct front_limits limits;
-	struct network_list networks;
 	struct front_settings settings;
 	bool serves_resp;
 	struct resp_settings resp;

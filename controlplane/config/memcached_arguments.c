@@ -113,7 +113,8 @@ static void take_port(struct translation *t, const char *value)
 
 static bool is_guarded(const struct translation *t)
 {
-	return t->options->tcp_allow.count > 0 || t->options->tcp_password_file[0];
+	return option_networks_name_hosts(&t->options->tcp_allow) ||
+	       t->options->tcp_password_file[0];
 }
 
 /* Files of memcached often name IPv6 addresses that the host lacks. Such an address must not keep the node from starting. */
@@ -174,17 +175,6 @@ static void take_mask(struct translation *t, const char *value)
 		put(t, "tcp.socket_mode", mask & 02 ? "all" : "group");
 }
 
-/* It is meant, so it has no line: see apply_mode(). */
-static void take_no_eviction(struct translation *t, const char *value)
-{
-	const struct option_origin origin = t->origin;
-
-	(void)value;
-	t->origin.line = 0;
-	put(t, "storage.eviction", "none");
-	t->origin = origin;
-}
-
 static void take_udp(struct translation *t, const char *value)
 {
 	if (strcmp(value, "0") != 0)
@@ -234,7 +224,7 @@ static const struct argument {
 	{ 'l', true, "listen", .take = take_addresses },
 	{ 's', true, "unix-socket", .take = take_path },
 	{ 'a', true, "unix-mask", .take = take_mask },
-	{ 'M', false, "disable-evictions", .take = take_no_eviction },
+	{ 'M', false, "disable-evictions", .key = "storage.eviction", .text = "never" },
 	{ 'U', true, "udp-port", .take = take_udp },
 	{ 'o', true, "extended", .take = take_extended },
 	{ 'c', true, "conn-limit", .key = "tcp.connections" },
@@ -473,9 +463,6 @@ int memcached_arguments_apply(const struct memcached_arguments *arguments, struc
 	t.origin = whole;
 	if (t.has_mistake)
 		return -EINVAL;
-	if (t.path[0] || options->tcp_password_file[0])
-		tell(&t, t.path[0] ? "-s" : "-Y", " guards memcached's protocol alone",
-		     "users of this host also reach the items by the data port and admin.listen");
 	put_listen(&t);
 	return t.has_mistake ? -EINVAL : 0;
 }

@@ -26,7 +26,7 @@ static bool add_user(struct users *users, const struct secret_line *line)
 	return users_add(users, &user);
 }
 
-/* Why the user of a good line may not be able to log in; NULL: no reason is seen. */
+/* Returns why the line probably does not say what was meant, or NULL. */
 static const char *doubt_line(const struct secret_line *line)
 {
 	const char *colon = memchr(line->text, ':', line->size);
@@ -36,43 +36,44 @@ static const char *doubt_line(const struct secret_line *line)
 		if (!isblank((unsigned char)*at))
 			continue;
 		if (at <= password)
-			return "a blank in the name or beside the colon is part of what the user "
-			       "has "
-			       "to send: write NAME:PASSWORD without it";
+			return "expected NAME:PASSWORD without a blank in the name or beside the "
+			       "colon";
 		if (at[1] == '#')
-			return "the comment is part of the password: put it in a line of its own";
+			return "the comment would be part of the password: put it in a line of its "
+			       "own";
 	}
 	if (password < last && (*password == '"' || *password == '\'') && *last == *password)
-		return "the quotation marks are part of the password: remove them";
+		return "the quotation marks would be part of the password: remove them";
 	if (*password == '$' && password < last &&
 	    (password[1] == '{' || memchr(password + 1, '$', (size_t)(last - password))))
-		return "a variable or a hash is taken as the password itself: write the password";
+		return "expected the password itself, not a variable or a hash";
 	return NULL;
 }
 
 static int read_lines(struct users *users, const struct secret_file *file, const char *path,
-		      const struct log *log, char *error, size_t error_size)
+		      char *error, size_t error_size)
 {
 	struct secret_line line = { 0 };
 	uint32_t count = 0;
 
 	while (secret_line_next(&line, file->text, file->size)) {
+		const char *problem;
+
 		if (text_file_is_pasted(line.text, line.size)) {
-			snprintf(error, error_size, "%.200s:%u: " TEXT_FILE_PASTED, path,
-				 line.number);
+			problem = TEXT_FILE_PASTED;
+		} else if (count++ < MEMCACHED_USERS_MAX && add_user(users, &line)) {
+			problem = doubt_line(&line);
+		} else {
+			snprintf(error, error_size,
+				 "%.200s:%u: expected NAME:PASSWORD, at most %u characters, and at "
+				 "most %u users",
+				 path, line.number, USER_LOGIN_SIZE_MAX, MEMCACHED_USERS_MAX);
 			return -EINVAL;
 		}
-		if (count++ < MEMCACHED_USERS_MAX && add_user(users, &line)) {
-			if (doubt_line(&line))
-				log_warning(log, "memcached", doubt_line(&line), "at=\"%.200s:%u\"",
-					    path, line.number);
-			continue;
+		if (problem) {
+			snprintf(error, error_size, "%.200s:%u: %s", path, line.number, problem);
+			return -EINVAL;
 		}
-		snprintf(error, error_size,
-			 "%.200s:%u: expected NAME:PASSWORD, at most %u characters, and at most %u "
-			 "users",
-			 path, line.number, USER_LOGIN_SIZE_MAX, MEMCACHED_USERS_MAX);
-		return -EINVAL;
 	}
 	if (count > 0)
 		return 0;
@@ -80,8 +81,8 @@ static int read_lines(struct users *users, const struct secret_file *file, const
 	return -EINVAL;
 }
 
-int memcached_users_read(struct users *users, const char *path, uint32_t ms_max,
-			 const struct log *log, char *error, size_t error_size)
+int memcached_users_read(struct users *users, const char *path, uint32_t ms_max, char *error,
+			 size_t error_size)
 {
 	struct secret_file file;
 	int result = secret_file_read(&file, path, ms_max);
@@ -89,7 +90,7 @@ int memcached_users_read(struct users *users, const char *path, uint32_t ms_max,
 	if (result != 0)
 		snprintf(error, error_size, "cannot read %.200s: %s", path, file.problem);
 	else
-		result = read_lines(users, &file, path, log, error, error_size);
+		result = read_lines(users, &file, path, error, error_size);
 	secret_file_forget(&file);
 	return result;
 }

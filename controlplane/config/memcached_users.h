@@ -6,15 +6,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "controlplane/util/log.h"
 #include "dataplane/access/access_users.h"
 
 #define MEMCACHED_USERS_MAX 64u
 
 /* Adds users who may write all keys, by the lines "NAME:PASSWORD" of the file at 'path', as memcached does for -Y. It may take 'ms_max'. 0, or -errno after writing what is wrong
- * into 'error'. Lines that were probably meant otherwise are taken as they are, with a warning in 'log'.
+ * into 'error'. A line that was probably meant otherwise is wrong too.
  */
-int memcached_users_read(struct users *users, const char *path, uint32_t ms_max,
-			 const struct log *log, char *error, size_t error_size);
+int memcached_users_read(struct users *users, const char *path, uint32_t ms_max, char *error,
+			 size_t error_size);
 
 #endif

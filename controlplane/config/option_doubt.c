@@ -32,18 +32,18 @@ static const char *doubt_any_text(const char *text, enum option_form form)
 	size_t size = strlen(text);
 
 	if (form == OPTION_FORM_FOLDED)
-		return "the indented line below is part of it: indent that line less, and give it "
+		return "the indented line below would be part of the value: indent that line less, and give it "
 		       "its colon";
 	if (form == OPTION_FORM_LIST)
-		return "a list is taken as one text: write the text without brackets or dashes";
+		return "expected one text, not a list: write it without brackets or dashes";
 	if (size == 0)
 		return NULL;
 	if (strchr(text, '$') || strstr(text, "{{") || strncmp(text, "~/", 2) == 0)
 		return "godwitd does not replace variables or '~': write what they stand for";
 	if (text[0] == ' ' || text[size - 1] == ' ')
-		return "the blank at its beginning or end is part of it: remove it";
+		return "the value begins or ends with a blank: remove that";
 	if (size >= 2 && strchr("\"'", text[0]) && text[size - 1] == text[0])
-		return "the quotation marks are part of it: remove them";
+		return "the quotation marks would be part of the value: remove them";
 	return NULL;
 }
 
@@ -53,14 +53,14 @@ static const char *doubt_text(const struct option *option, const char *text, enu
 {
 	bool is_name = !option->words[0].text;
 
-	if (!value[0])
+	if (!value[0] || (strcmp(option->key, "node.name") == 0 && strcasecmp(text, "auto") == 0))
 		return NULL;
 	if (is_name && form != OPTION_FORM_QUOTED && says_no_text(text))
-		return "this word is taken as a name: leave the option out for the default, or put "
+		return "this word would be the name: leave the option out for the default, or put "
 		       "the name in quotation marks in the file";
 	if (!is_name && (says_no_text(text) || option_value_is_time(text)))
-		return "this is no switch, but is taken as the name of a file or device: write the "
-		       "whole path or name";
+		return "this option is no switch and no time, but names a file, a device or a host: "
+		       "write the whole path or name";
 	return doubt_any_text(text, form);
 }
 
@@ -76,8 +76,8 @@ static const char *doubt_digits(const char *text)
 		return "the point is a decimal point: write thousands without one, and decimals "
 		       "with other than three digits";
 	if (text[0] == '0' && whole - strspn(text, "0") >= 2)
-		return "it is decimal here, but octal to YAML's tools: write it without leading "
-		       "zeros";
+		return "the number is decimal here, but octal to YAML's tools: write it without "
+		       "leading zeros";
 	return NULL;
 }
 
@@ -95,22 +95,19 @@ static const char *doubt_size(const char *text)
 static const char *doubt_networks(const struct option *option, const char *text,
 				  const struct option_networks *list)
 {
-	/* An empty list of guests admits nobody, unlike an empty data.allow or tcp.allow. */
+	/* An empty list of guests plainly admits nobody. */
 	const bool is_of_guests = strcmp(option->key, "users.guest_networks") == 0;
+	const bool is_word = strcasecmp(text, "none") == 0 || strcasecmp(text, "auto") == 0;
 
-	if (!is_of_guests && list->count == 0 && strcmp(text, "none") != 0)
-		return "without any network, every host is allowed: write 127.0.0.1 to allow no "
-		       "other host, or none to allow all";
+	if (!is_of_guests && list->count == 0 && list->scope != GATE_SCOPE_PRIVATE && !is_word)
+		return "the list is empty: write 127.0.0.1 to allow no other host, the clients' "
+		       "networks, or auto for the default";
 	for (uint32_t i = 0; i < list->count; i++) {
 		const struct network *network = &list->items[i];
 		const struct node_address start = network_start(network);
 		const bool is_nobody = network->prefix == network_host_prefix(&start) &&
 				       node_address_is_wildcard(&start);
 
-		if (is_of_guests && network->prefix == 0)
-			return "with a prefix of 0, every host may write without a login: name "
-			       "only the "
-			       "networks of your clients";
 		if (is_of_guests && is_nobody)
 			return "0.0.0.0 and :: are the addresses of no host: name the networks of "
 			       "your clients";
@@ -120,9 +117,8 @@ static const char *doubt_networks(const struct option *option, const char *text,
 					 "for all"
 				       : ":: alone is the address of no host: write ::/0 for all";
 		if (!node_address_same_host(&start, &network->address))
-			return "the address of a host with a prefix allows its whole network: "
-			       "write "
-			       "the address alone, or that of the network";
+			return "the address of a host with a prefix would allow its whole network: "
+			       "write the address alone, or that of the network";
 	}
 	return NULL;
 }
@@ -133,9 +129,7 @@ const char *option_doubt(const struct option *option, const char *text, enum opt
 	const char *trimmed = text + strspn(text, " ");
 
 	if (form == OPTION_FORM_TAGGED)
-		return "godwitd ignores tags such as !env, and takes the text behind them: write "
-		       "the "
-		       "value itself";
+		return "godwitd knows no tags such as !env: write the value itself";
 	switch (option->type) {
 	case OPTION_TEXT:
 		return doubt_text(option, text, form, value);

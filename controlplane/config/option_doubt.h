@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Values that are accepted, but were probably meant otherwise. They keep their meaning, since running nodes may rely on it, and get a
- * warning.
- */
+/* Finds values that can be parsed, but were probably meant otherwise. The node refuses them. */
 #ifndef CONTROLPLANE_CONFIG_OPTION_DOUBT_H
 #define CONTROLPLANE_CONFIG_OPTION_DOUBT_H
 

@@ -36,6 +36,19 @@ static const struct option *shared_option_of(struct option_rows rows, const char
 	return nullptr;
 }
 
+/* Writes the remedy for a key or variable that asks for guests by a switch, and returns whether
+ * 'variable' is one. The nearest option by spelling would mislead.
+ */
+static bool explain_guests(const char *variable, FILE *errors)
+{
+	if (fnmatch(OPTION_VARIABLE_PREFIX "USERS_GUESTS*", variable, FNM_CASEFOLD) != 0)
+		return false;
+	fputs("remove it. If clients use this node without a login, and should go on, first add "
+	      "the line `all write none *` to users.file on every node; ",
+	      errors);
+	return true;
+}
+
 /* ---- keys ---- */
 
 /* The last part of a key: "memory" of "storage.memory". */
@@ -70,7 +83,10 @@ static const char *nearest_key(struct option_rows rows, const char *key)
 const char *option_hints_suggest_keys(struct option_rows rows, const char *key, FILE *errors)
 {
 	const char *first = nearest_key(rows, key);
+	char variable[OPTION_VARIABLE_SIZE];
 
+	if (explain_guests(option_variable_of(key, variable), errors))
+		return nullptr;
 	if (first) {
 		fprintf(errors, "did you mean %s? ", first);
 		return first;
@@ -149,7 +165,7 @@ bool option_hints_report_variable(struct option_rows rows, const char *name, con
 	fputs(is_mistake ? ": this variable is no option; "
 			 : ": warning: this variable is no option, and is ignored; ",
 	      errors);
-	if (nearest)
+	if (!explain_guests(name, errors) && nearest)
 		fprintf(errors, "did you mean %s? ", option_variable_of(nearest->key, variable));
 	fputs("godwitd --help-config lists all keys\n", errors);
 	return is_mistake;

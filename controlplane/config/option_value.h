@@ -25,7 +25,7 @@ enum option_type {
 	OPTION_CPUS,      /* struct option_cpus: 0-3,6 */
 };
 
-/* A word that stands for a value. For types other than numbers and sizes it stands for all zeros. */
+/* A word that stands for a value. For networks that is their scope, and for the other types but numbers and sizes it is all zeros. */
 struct option_word {
 	const char *text;
 	uint32_t value;

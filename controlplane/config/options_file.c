@@ -109,12 +109,12 @@ static void read_option(struct reading *reading, const char *key, size_t line,
 			node->type == YAML_MAPPING_NODE ? "section" : "list like this");
 		return;
 	}
-	if (options_set_as(reading->options, key, text, form_of(node),
-			   (struct option_origin){ reading->path, (uint32_t)line },
-			   reading->errors) != 0)
+	if (node->type == YAML_SCALAR_NODE && strlen(text) != node->data.scalar.length)
+		mistake(reading, line, key, "the value would end at its \\0: remove that");
+	else if (options_set_as(reading->options, key, text, form_of(node),
+				(struct option_origin){ reading->path, (uint32_t)line },
+				reading->errors) != 0)
 		reading->mistakes++;
-	else if (node->type == YAML_SCALAR_NODE && strlen(text) != node->data.scalar.length)
-		options_note_doubt(reading->options, key, "it ends at its \\0: remove that");
 }
 
 static void read_section(struct reading *reading, const char *section, const yaml_node_t *node);

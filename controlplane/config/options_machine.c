@@ -37,7 +37,6 @@ static uint32_t resolve_name(struct options *options, const char *host_name, FIL
 		return give_up(options, "node.name");
 	}
 	snprintf(options->node_name, sizeof(options->node_name), "%s", host_name);
-	options_note_doubt(options, "node.name", NULL);
 	return 0;
 }
 
@@ -488,16 +487,14 @@ static void follow_join(struct options *options, const struct machine *machine)
 	options->is_address_guessed = is_auto && !own.is_address_final && !has_device(options);
 	options->seeks_own_entry = options->is_address_guessed || !own.is_name_final;
 	if ((is_auto && node_address_is_none(&own.address.host)) || !own.is_name_final)
-		options_note_doubt(options, "data.address",
-				   options->seeks_own_entry
-					   ? "cluster.join does not tell this host's address yet, "
-					     "so clients may get a wrong one while the node keeps "
-					     "asking: check that list and DNS, or set data.address "
-					     "and resp.cluster_advertise"
-					   : "cluster.join does not tell this host's address, so "
-					     "clients may get a wrong one: check that list and DNS "
-					     "and restart, or set data.address and "
-					     "resp.cluster_advertise");
+		options->address_warning =
+			options->seeks_own_entry
+				? "cluster.join does not tell this host's address yet, so clients "
+				  "may get a wrong one while the node keeps asking: check that "
+				  "list and DNS, or set data.address and resp.cluster_advertise"
+				: "cluster.join does not tell this host's address, so clients may "
+				  "get a wrong one: check that list and DNS and restart, or set "
+				  "data.address and resp.cluster_advertise";
 }
 
 struct own_entry options_find_own_entry(const struct option_endpoints *join,

@@ -192,25 +192,8 @@ const char *users_file_parse(struct users *users, const char *text, size_t size,
 	return NULL;
 }
 
-static bool has_guests_comment(const char *text, size_t size)
-{
-	const char *found = memmem(text, size, USERS_FILE_GUESTS, strlen(USERS_FILE_GUESTS));
-
-	return found && (found == text || found[-1] == '\n');
-}
-
-void users_file_add_guests(struct users *users, enum option_guests guests, const char *text,
-			   size_t size)
-{
-	static const char line[] = "all write none *";
-
-	if (guests == OPTION_GUESTS_ALWAYS ||
-	    (guests == OPTION_GUESTS_BY_COMMENT && has_guests_comment(text, size)))
-		(void)add_line(users, (struct word){ line, sizeof(line) - 1 });
-}
-
-int users_file_read(struct users *users, const char *path, enum option_guests guests,
-		    uint32_t ms_max, char *error, size_t error_size)
+int users_file_read(struct users *users, const char *path, uint32_t ms_max, char *error,
+		    size_t error_size)
 {
 	struct secret_file file;
 	int result = secret_file_read(&file, path, ms_max);
@@ -225,8 +208,6 @@ int users_file_read(struct users *users, const char *path, enum option_guests gu
 		snprintf(error, error_size, "users.file: %.200s:%u: %s", path, line, problem);
 	else if (problem)
 		snprintf(error, error_size, "users.file: %.200s: %s", path, problem);
-	else
-		users_file_add_guests(users, guests, file.text, file.size);
 	secret_file_forget(&file);
 	return problem ? -EINVAL : result;
 }

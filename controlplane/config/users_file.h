@@ -3,7 +3,6 @@
 #ifndef CONTROLPLANE_CONFIG_USERS_FILE_H
 #define CONTROLPLANE_CONFIG_USERS_FILE_H
 
-#include "controlplane/config/options.h"
 #include "controlplane/util/secret_file.h"
 #include "dataplane/access/access_users.h"
 
@@ -14,25 +13,15 @@
  */
 #define USERS_FILE_SECRET "sha256:"
 #define USERS_FILE_ALTERNATIVE_NAME "certificate:"
-/* This is a comment, so that release 0.3.0 reads the file. The chart has the same text. Do not reword it: after a downgrade, an
- * earlier release would refuse the guests.
- */
-#define USERS_FILE_GUESTS                                                                          \
-	"# This line lets clients in without a login where users.guests is on, as in a chart "     \
-	"without users.enabled."
+/* With this line, clients that have not logged in may read and write all keys. */
+#define USERS_FILE_OPEN_LINE "all write none *"
 
 /* Adds the users of 'text'. Returns NULL, or a constant that says what is wrong in line '*line_number'; 0 stands for the whole text. */
 const char *users_file_parse(struct users *users, const char *text, size_t size,
 			     uint32_t *line_number);
 
-/* Adds the user "all write none *" if the option 'guests' asks for it with this text, and the text
- * could have that user as well.
- */
-void users_file_add_guests(struct users *users, enum option_guests guests, const char *text,
-			   size_t size);
-
 /* Does the same for the file at 'path', which may take 'ms_max'. 0, or -errno after writing what is wrong into 'error'. */
-int users_file_read(struct users *users, const char *path, enum option_guests guests,
-		    uint32_t ms_max, char *error, size_t error_size);
+int users_file_read(struct users *users, const char *path, uint32_t ms_max, char *error,
+		    size_t error_size);
 
 #endif

@@ -249,7 +249,7 @@ static void make_settings(struct front_settings *settings, const struct options 
 	settings->forbids_listing = !options->tcp_list_keys;
 	settings->orders_connection[DIALECT_MEMCACHED] = options->tcp_order != OPTION_ORDER_KEY;
 	settings->orders_connection[DIALECT_RESP] = options->tcp_order == OPTION_ORDER_CONNECTION;
-	settings->evicts = options->storage_eviction != EVICTION_NONE;
+	settings->evicts = options_evict(options);
 	settings->has_tls = options_front_has_tls(options);
 	settings->backlog = BACKLOG;
 	list_servers(settings->servers, &options->memcached_servers);
@@ -295,9 +295,6 @@ static void make_options(struct dataplane_front_options *made, const struct opti
 					       ? options->storage_mode == OPTION_MODE_CACHE
 					       : options->resp_several_keys == OPTION_PERMISSION_ON,
 	};
-	made->networks.count = options->tcp_allow.count;
-	memcpy(made->networks.items, options->tcp_allow.items,
-	       made->networks.count * sizeof(made->networks.items[0]));
 }
 
 int front_daemon_create(struct front_daemon **result, const struct front_daemon_options *options,
@@ -350,12 +347,12 @@ static void log_refusals(struct front_daemon *daemon, uint32_t dialect)
 		[FRONT_REFUSAL_COMMAND] = "refused commands that are unknown or malformed",
 		[FRONT_REFUSAL_MISSING] = "refused commands that Redis has, but that Godwit lacks or limits: see docs/reference/resp.md",
 		[FRONT_REFUSAL_FORBIDDEN] = "refused commands that tcp.flush_all, tcp.list_keys, resp.scripts or resp.several_keys forbids",
-		[FRONT_REFUSAL_LOGIN] = "refused clients without a name and password of tcp.password_file or users.file",
+		[FRONT_REFUSAL_LOGIN] = "refused clients without a name and password of tcp.password_file or users.file, which a public address always needs unless tcp.allow names it",
 		[FRONT_REFUSAL_DENIED] = "refused commands for which users.file does not give the right or the key",
 		[FRONT_REFUSAL_TOO_LARGE] = "refused values that are larger than storage.value_size_max",
 		[FRONT_REFUSAL_NO_MEMORY] = "refused values for lack of memory: godwitctl cluster check names the full node and the option to raise",
 		[FRONT_REFUSAL_CLUSTER] = "commands have failed in the cluster: see godwitctl cluster check",
-		[FRONT_REFUSAL_STRANGER] = "refused connections from outside tcp.allow",
+		[FRONT_REFUSAL_STRANGER] = "refused connections from outside tcp.allow: add their network to it if they are clients",
 		[FRONT_REFUSAL_CLEAR] = "refused connections without TLS from outside users.guest_networks",
 		[FRONT_REFUSAL_TOO_MANY] = "refused connections: raise tcp.connections, or the limit of open files",
 		[FRONT_REFUSAL_SLOW] = "closed connections of slow clients that held up others: see godwitctl clients",
@@ -366,12 +363,18 @@ static void log_refusals(struct front_daemon *daemon, uint32_t dialect)
 
 	for (uint32_t kind = 0; kind < FRONT_REFUSAL_KINDS; kind++) {
 		struct refusal_log *log = &daemon->refusals[dialect][kind];
+		const struct front_dialect *speaking = daemon->node->dialects[dialect];
+		struct client_refusal news;
 
-		if (refusal_log_is_due(log, daemon->options.log) && daemon->node->dialects[dialect])
-			refusal_log_write(
-				log, daemon->options.log, daemon->node->dialects[dialect]->name,
-				messages[kind],
-				dataplane_front_refusals(daemon->node, dialect, kind, log->seen));
+		if (!speaking || !refusal_log_is_due(log, daemon->options.log))
+			continue;
+		news = dataplane_front_refusals(daemon->node, dialect, kind, log->seen);
+		if (kind == FRONT_REFUSAL_STRANGER)
+			refusal_log_write_once(log, daemon->options.log, speaking->name,
+					       messages[kind], news);
+		else
+			refusal_log_write(log, daemon->options.log, speaking->name, messages[kind],
+					  news);
 	}
 }
 

@@ -11,6 +11,7 @@
 #include "controlplane/admin/routes/cluster_routes.h"
 #include "controlplane/admin/node_history.h"
 #include "controlplane/admin/status_page.h"
+#include "controlplane/config/options_gate.h"
 #include "controlplane/daemon/modules.h"
 #include "controlplane/util/tls_context.h"
 
@@ -234,13 +235,14 @@ static void stop_inspection(struct daemon *daemon)
 
 /* Returns a server without routes, or NULL and the reason in 'error'. */
 static struct admin_http *listen_for_http(const struct daemon *daemon, struct event_base *base,
-					  const char *token_file, char *error)
+					  const char *token_file, struct gate gate, char *error)
 {
 	const struct node_address secure = daemon->options->admin_tls_listen;
 	const struct admin_http_options options = {
 		.address = daemon->options->admin_listen,
 		.token_file = token_file,
 		.log = daemon->log,
+		.gate = gate,
 		.value_size_max = daemon->options->storage_value_size_max,
 		.extra_memory = daemon->options->admin_extra_memory,
 		.has_memory_limit = daemon->options->node_memory_max != 0,
@@ -262,7 +264,7 @@ static struct admin_http *listen_as_stand_in(void *daemon, struct event_base *ba
 {
 	char error[ERROR_SIZE];
 
-	return listen_for_http(daemon, base, "", error);
+	return listen_for_http(daemon, base, "", (struct gate){}, error);
 }
 
 static void stand_in(struct daemon *daemon, const char *phase)
@@ -305,7 +307,8 @@ static int start_admin(struct daemon *daemon, char *error)
 	}
 	end_stand_in(daemon);
 	daemon->admin = listen_for_http(daemon, control_loop_base(daemon->loop),
-					daemon->options->admin_token_file, error);
+					daemon->options->admin_token_file,
+					options_gate(daemon->options), error);
 	if (!daemon->admin) {
 		status_page_destroy(daemon->page);
 		daemon->page = NULL;

@@ -32,7 +32,7 @@ void saved_name_take(struct options *options)
 	    strcmp(name, options->node_name) == 0)
 		return;
 	snprintf(options->node_name, sizeof(options->node_name), "%s", name);
-	options_note_doubt(options, "node.name",
-			   "the host has another name now, but this member keeps the one in its "
-			   "snapshot: to add a new member instead, start it without that file");
+	options->name_warning =
+		"the host has another name now, but this member keeps the one in its snapshot: to "
+		"add a new member instead, start it without that file";
 }

@@ -92,11 +92,11 @@ static int read_users(struct secrets_reload *reload, uint32_t ms_max, char *erro
 	users = users_create();
 	result = users ? 0 : -ENOMEM;
 	if (result == 0 && has_passwords)
-		result = memcached_users_read(users, options->tcp_password_file, ms_max,
-					      reload->log, error, CLUSTER_ERROR_SIZE);
+		result = memcached_users_read(users, options->tcp_password_file, ms_max, error,
+					      CLUSTER_ERROR_SIZE);
 	if (result == 0 && options->users_file[0])
-		result = users_file_read(users, options->users_file, options_guests(options),
-					 ms_max, error, CLUSTER_ERROR_SIZE);
+		result = users_file_read(users, options->users_file, ms_max, error,
+					 CLUSTER_ERROR_SIZE);
 	if (result == 0)
 		result = give_to_data_port(reload, users);
 	if (result == 0)
@@ -315,7 +315,10 @@ static void on_hangup(evutil_socket_t signal, short events, void *context)
 static void log_refusals(struct secrets_reload *reload)
 {
 	static const char *const messages[CORE_REFUSAL_KINDS] = {
-		[CORE_REFUSAL_CLEAR] = "refused clients in clear, because data.clear is refuse",
+		[CORE_REFUSAL_CLEAR] = ("refused clients without a login: let them log in as users "
+					"of users.file, or set data.clear to allow"),
+		[CORE_REFUSAL_STRANGER] = ("refused hosts for their address: to admit them, list "
+					   "the networks of all clients in data.allow"),
 		[CORE_REFUSAL_TICKET] = "refused tickets",
 		[CORE_REFUSAL_SLOTS] = ("refused UDP clients that cannot place keys by slots: give "
 					"them a libgodwit that is later than 0.4.0"),
@@ -330,7 +333,10 @@ static void log_refusals(struct secrets_reload *reload)
 		if (!refusal_log_is_due(log, reload->log))
 			continue;
 		dataplane_refusals(reload->dataplane, kind, log->seen, &news);
-		refusal_log_write(log, reload->log, "data", messages[kind], news);
+		if (kind == CORE_REFUSAL_STRANGER)
+			refusal_log_write_once(log, reload->log, "data", messages[kind], news);
+		else
+			refusal_log_write(log, reload->log, "data", messages[kind], news);
 	}
 }
 

@@ -177,8 +177,8 @@ static const struct finding_kind {
 	  "Check its cable, or set its interface up. Its log has the reason." },
 	{ "port_open", "advice",
 	  "A port needs no authentication. This appears only on a terminal or with `--wide`.",
-	  "Set `users.file`, and `data.clear: refuse`. For guests, let them log in, and remove "
-	  "`users.guest_networks`." },
+	  "Set `users.file`, without a user who has the proof `none`. For guests, let them log in, "
+	  "and remove `users.guest_networks`." },
 	{ "ports_unknown", "notice", "A member has not told of its ports and certificates.",
 	  "See that it runs, or try a longer `--timeout`." },
 	{ "rate_ordered", "advice",

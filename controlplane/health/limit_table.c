@@ -19,9 +19,6 @@ const struct limit_row limit_rows[] = {
 	  "all are in use, so new clients get no answer: raise data.sessions, or change programs "
 	  "to keep one client handle open",
 	  "new clients get a session again" },
-	{ "drop_hello_not_allowed", 1, 1, 0, 0, "data.allow", "sessions",
-	  "refuses hosts that are not in data.allow: add their network if they are clients",
-	  "has refused no host lately" },
 	{ "replay_windows_full", 1, 1, 1, LIMIT_BIT(0), "data.sessions", "sessions",
 	  "too many have written in the last 30 seconds, so the writes of further ones have to "
 	  "wait: raise data.sessions and any limit of the node's memory, or change programs to "

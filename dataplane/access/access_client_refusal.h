@@ -61,6 +61,7 @@ static inline struct node_address address_cell_read(const struct address_cell *c
 /* What the data port refuses to its clients. */
 enum core_refusal_kind {
 	CORE_REFUSAL_CLEAR,
+	CORE_REFUSAL_STRANGER,
 	CORE_REFUSAL_TICKET,
 	CORE_REFUSAL_DENIED,
 	CORE_REFUSAL_SLOTS,

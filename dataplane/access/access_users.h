@@ -106,6 +106,12 @@ void users_digest(const struct users *users, uint8_t digest[USER_DIGEST_SIZE]);
  * right.
  */
 const struct user *users_find(const struct users *users, const struct user_proof *proof);
+/* Returns the user with the proof none, or NULL. Accepts NULL. */
+static inline const struct user *users_find_anonymous(const struct users *users)
+{
+	return users ? users_find(users, &(struct user_proof){ .kind = USER_BY_NOTHING }) : nullptr;
+}
+
 /* Returns the user whom 'text' logs in, or NULL. 'text' is a name, the byte 'separator' and a
  * secret. The name "default" fits every secret, because Redis' clients send it for none.
  */

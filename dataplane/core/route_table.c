@@ -387,6 +387,21 @@ const struct route_peer *route_next_peer(const struct route_table *table, uint32
 	return NULL;
 }
 
+bool route_has_host(const struct route_table *table, const struct node_address *host)
+{
+	uint16_t node;
+
+	for (uint32_t place = place_of(table, node_address_alias(host));
+	     (node = table->sets[place]) != table->node_count;
+	     place = (place + 1) & table->set_mask) {
+		const struct node_address own = wire_map_node_address(&table->nodes[node], 0);
+
+		if (node_address_same_host(&own, host))
+			return true;
+	}
+	return false;
+}
+
 bool route_is_impostor(const struct route_table *table, uint32_t ipv4, const uint8_t *ipv6)
 {
 	bool has_alias = false;

@@ -22,6 +22,7 @@ struct client_access *client_access_create(const struct seal_cipher *cipher,
 	if (!access)
 		return NULL;
 	access->users = users_copy(users);
+	access->anonymous = users_find_anonymous(access->users);
 	is_made = access->users != NULL;
 	for (size_t i = 0; i < key_count; i++) {
 		access->keys[i] = seal_key_derive(cipher, keys + i * WIRE_SEAL_KEY_SIZE, LABEL,

@@ -30,6 +30,8 @@ struct client_access {
 	/* These users may open sessions. users->serial also identifies this struct client_access.
 	 */
 	struct users *users;
+	/* This is the one of those users that has the proof none, or NULL. */
+	const struct user *anonymous;
 	/* The first key seals tickets, and both open them. The second may be NULL. */
 	struct seal_key *keys[PEER_KEY_COUNT_MAX];
 };

@@ -15,7 +15,6 @@
 #include "dataplane/access/access_tls_stream.h"
 #include "dataplane/access/access_users.h"
 #include "dataplane/core/counter_table.h"
-#include "dataplane/net/packet/net_network_list.h"
 #include "dataplane/wire/wire_node_address.h"
 #include "storage/base/limits.h"
 
@@ -320,8 +319,6 @@ struct front_loan {
 struct front_node {
 	struct core_shared *shared;
 	struct front_limits limits;
-	/* Remote clients must come from these networks. An empty list allows all. */
-	struct network_list networks;
 	struct front_settings settings;
 	/* Items may use so much memory. */
 	uint64_t memory_limit_bytes;

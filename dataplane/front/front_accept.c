@@ -15,20 +15,10 @@
 
 #define ACCEPTS_MAX 16u
 
-static bool is_allowed(const struct network_list *networks, const struct sockaddr_storage *name)
+/* No verdict that refuses a connection depends on the users, so this leaves them out. */
+static enum gate_verdict judge(const struct front *front, int fd, bool is_tls)
 {
-	const struct node_address client = node_address_of_socket((const struct sockaddr *)name);
-
-	return networks->count == 0 || name->ss_family == AF_UNIX ||
-	       node_address_is_loopback(&client) || network_list_has(networks, client);
-}
-
-/* Returns whether a client may use a port without TLS. On a node with guests, those ports are open
- * for their sake, and no password is accepted there from another network.
- */
-static bool may_send_in_clear(const struct front *front, const struct sockaddr_storage *name)
-{
-	return is_allowed(&front->core->shared->guest_networks, name);
+	return front_judge(front->core, front_client_at(fd), front_server_at(fd), is_tls, NULL);
 }
 
 static void refuse(struct front *front, const struct front_dialect *dialect, int fd,
@@ -136,14 +126,12 @@ static void deal(struct front *front, const struct front_dialect *dialect, int f
 static void refuse_by_spare(struct front *front, const struct front_dialect *dialect, int listener,
 			    bool is_tls)
 {
-	struct sockaddr_storage address = { 0 };
-	socklen_t size = sizeof(address);
 	int fd;
 
 	if (front->spare >= 0)
 		close(front->spare);
-	fd = accept4(listener, (struct sockaddr *)&address, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
-	if (fd >= 0 && is_allowed(&front->node->networks, &address))
+	fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+	if (fd >= 0 && judge(front, fd, is_tls) != GATE_SHUT)
 		refuse(front, dialect, fd, FRONT_REFUSAL_TOO_MANY, too_many(dialect, is_tls));
 	else if (fd >= 0)
 		refuse(front, dialect, fd, FRONT_REFUSAL_STRANGER, NULL);
@@ -193,10 +181,8 @@ void front_accept_some(struct front *front, const struct front_dialect *dialect,
 	if (front->spare < 0)
 		front->spare = epoll_create1(EPOLL_CLOEXEC);
 	for (uint32_t i = 0; i < ACCEPTS_MAX; i++) {
-		struct sockaddr_storage address = { 0 };
-		socklen_t size = sizeof(address);
-		int fd = accept4(listener, (struct sockaddr *)&address, &size,
-				 SOCK_NONBLOCK | SOCK_CLOEXEC);
+		const int fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+		enum gate_verdict verdict;
 
 		if (fd < 0) {
 			if (errno == EMFILE || errno == ENFILE)
@@ -205,9 +191,10 @@ void front_accept_some(struct front *front, const struct front_dialect *dialect,
 		}
 		/* The client may have filled its socket already. */
 		front->pressure.allowance -= INPUT_SIZE;
-		if (!is_allowed(&front->node->networks, &address))
+		verdict = judge(front, fd, is_tls);
+		if (verdict == GATE_SHUT)
 			refuse(front, dialect, fd, FRONT_REFUSAL_STRANGER, NULL);
-		else if (!is_tls && !may_send_in_clear(front, &address))
+		else if (verdict == GATE_NEEDS_TLS)
 			refuse(front, dialect, fd, FRONT_REFUSAL_CLEAR, dialect->needs_tls);
 		else if (front->core->route->is_long_fenced)
 			refuse(front, dialect, fd, FRONT_REFUSAL_FENCED,

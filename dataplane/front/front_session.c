@@ -220,23 +220,33 @@ static const struct user *find_by_proof(const struct users *users, const struct 
 	return proof->kind == USER_BY_NOTHING ? NULL : users_find(users, proof);
 }
 
-/* Returns the user whose rights a client has before it logs in, or NULL. If the node has networks
- * of guests, only their clients get one, even if users.file has a user with the proof none.
- */
+enum gate_verdict front_judge(const struct core *core, struct node_address client,
+			      struct node_address server, bool is_tls, const struct user *anonymous)
+{
+	const struct gate_client asking = {
+		.address = client,
+		.is_unix = front_client_is_unix(client),
+		.is_of_cluster =
+			front_client_is_local(client, server) || route_has_host(core->route, &client),
+	};
+
+	return gate_judge(&core->shared->gate, is_tls ? GATE_PORT_TCP_TLS : GATE_PORT_TCP,
+			  anonymous, asking);
+}
+
+/* Returns the user whose rights a client has before it logs in, or NULL. */
 static const struct user *find_guest(const struct front_session *session, const struct users *users)
 {
-	static const struct user_proof nothing = { USER_BY_NOTHING, { 0 } };
 	static const struct user guest = { .right = USER_WRITE,
 					   .has_all_keys = true,
 					   .name = "(guest)" };
-	const struct network_list *networks = &session->host->core->shared->guest_networks;
-	const struct user *listed = users_find(users, &nothing);
+	const struct user *anonymous = users_find_anonymous(users);
+	const enum gate_verdict verdict = front_judge(session->host->core, session->client,
+						      session->server, session->is_tls, anonymous);
 
-	if (networks->count == 0)
-		return listed;
-	if (!network_list_has(networks, session->client))
+	if (!gate_needs_no_login(verdict))
 		return NULL;
-	return listed ? listed : &guest;
+	return anonymous || verdict == GATE_OPEN ? anonymous : &guest;
 }
 
 /* Looks the session's user up in 'users'. A client whose secret was removed is disconnected,

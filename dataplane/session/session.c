@@ -362,13 +362,8 @@ enum session_hello_result session_challenge(struct session_table *table,
 					    const struct session_greeting *greeting, bool is_sealed,
 					    uint64_t now_ms, struct session_answer *answer)
 {
-	const struct node_address host = greeting->ipv6 ? node_address_of_ip(greeting->ipv6, 0)
-							: node_address_ipv4(greeting->ipv4, 0);
-
 	assert(!greeting->ipv6 == !table->ipv6s);
 	*answer = (struct session_answer){ .challenge = 0 };
-	if (table->allowed && !network_list_has(table->allowed, host))
-		return SESSION_NOT_ALLOWED;
 	rotate_secret(table, now_ms);
 	if (!challenge_right(table, greeting) ||
 	    is_of_ended(table, endpoint_of(greeting, is_sealed), greeting)) {
@@ -392,14 +387,39 @@ enum session_hello_result session_grant(struct session_table *table,
 	return SESSION_GRANTED;
 }
 
-void session_end(struct session_table *table, uint32_t session_id)
+static void end_slot(struct session_table *table, uint32_t slot)
 {
-	uint32_t slot = session_slot(table, session_id);
-
 	take_out(table, slot);
 	publish(table, &table->sessions[slot], 0, NULL, 0);
 	table->sessions[slot].next = table->free;
 	table->free = slot;
+}
+
+void session_end(struct session_table *table, uint32_t session_id)
+{
+	end_slot(table, session_slot(table, session_id));
+}
+
+static struct node_address client_of(const struct session_table *table, uint32_t slot)
+{
+	const uint64_t endpoint = table->sessions[slot].endpoint;
+
+	if (table->ipv6s)
+		return node_address_of_ip((const uint8_t *)table->ipv6s[slot], (uint16_t)endpoint);
+	return node_address_ipv4((uint32_t)(endpoint >> 16), (uint16_t)endpoint);
+}
+
+void session_end_unadmitted(struct session_table *table,
+			    bool (*is_admitted)(const void *context, struct node_address client),
+			    const void *context)
+{
+	for (uint32_t slot = 0; slot < table->untouched && table->clear_count > 0; slot++) {
+		const struct session *session = &table->sessions[slot];
+
+		if (session->token != 0 && !(session->endpoint & SESSION_ENDPOINT_SEALED) &&
+		    !is_admitted(context, client_of(table, slot)))
+			end_slot(table, slot);
+	}
 }
 
 bool session_check_ipv6(const struct session_table *table, uint32_t session_id, uint64_t token,

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dataplane/net/packet/net_network_list.h"
+#include "dataplane/wire/wire_node_address.h"
 #include "dataplane/session/age_list.h"
 #include "dataplane/crypto/siphash.h"
 #include "storage/base/limits.h"
@@ -93,8 +93,7 @@ struct session_table {
 	uint64_t refusals_filled_ms;
 	uint64_t refusals_left; /* in thousandths */
 	struct age_list ages;
-	const struct network_list *allowed; /* see session_allow() */
-	void *memory;                       /* of 'sessions' */
+	void *memory; /* of 'sessions' */
 };
 
 /* Makes the table of 'worker' for at most 'count_max' sessions (0 = SESSION_COUNT_DEFAULT).
@@ -107,14 +106,6 @@ void session_table_destroy(struct session_table *table);
 /* Makes a new table one for clients of IPv6. 0 or -ENOMEM. */
 int session_table_use_ipv6(struct session_table *table);
 
-/* Only hosts of these networks get a session from now on; NULL = all do, as at the start. Requests need no further check, because a
- * session is bound to the address that it was granted to. 'networks' outlives the table.
- */
-static inline void session_allow(struct session_table *table, const struct network_list *networks)
-{
-	table->allowed = networks;
-}
-
 /* Sessions open now. Any thread. */
 uint32_t session_count(const struct session_table *table);
 uint32_t session_clear_count(const struct session_table *table);
@@ -122,7 +113,6 @@ uint32_t session_clear_count(const struct session_table *table);
 enum session_hello_result {
 	SESSION_CHALLENGED,  /* answer->challenge is to be echoed */
 	SESSION_GRANTED,     /* answer->session_id and ->token */
-	SESSION_NOT_ALLOWED, /* nothing to answer: the host may not be a client */
 	SESSION_TABLE_FULL,  /* nothing to answer: every session is in use; the client asks again */
 };
 
@@ -164,6 +154,11 @@ enum session_hello_result session_grant(struct session_table *table,
 
 /* Ends the session, which the caller has checked by session_check(): its client said goodbye. */
 void session_end(struct session_table *table, uint32_t session_id);
+
+/* Ends each session in clear for whose client 'is_admitted' returns false. This takes time for every slot that was ever used. */
+void session_end_unadmitted(struct session_table *table,
+			    bool (*is_admitted)(const void *context, struct node_address client),
+			    const void *context);
 
 /* Whether one more NEED_HELLO may be sent now; counts it. */
 bool session_may_refuse(struct session_table *table, uint64_t now_ms);

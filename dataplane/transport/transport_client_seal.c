@@ -158,6 +158,18 @@ static const struct client_access *access_of(const struct core *core)
 	return __atomic_load_n(&core->shared->access, __ATOMIC_ACQUIRE);
 }
 
+uint64_t client_seal_users_serial(const struct core *core)
+{
+	return access_of(core)->users->serial;
+}
+
+const struct user *client_seal_anonymous(const struct core *core)
+{
+	const struct client_access *access = access_of(core);
+
+	return access ? access->anonymous : NULL;
+}
+
 /* Returns the last encrypted session that had this id at the worker 'owner', or NULL. Call it only
  * if the node has users.
  */

@@ -40,6 +40,12 @@ static inline bool client_seal_is_on(const struct core *core)
 	return unlikely(__atomic_load_n(&core->shared->access, __ATOMIC_ACQUIRE) != NULL);
 }
 
+/* Returns the serial of the node's users, which it must have. */
+uint64_t client_seal_users_serial(const struct core *core);
+
+/* Returns the user with the proof none, or NULL. It lives until the core's next quiescent state. */
+const struct user *client_seal_anonymous(const struct core *core);
+
 /* Whether a HELLO asks for a sealed session. */
 static inline bool client_seal_has_ticket(const struct packet_view *hello)
 {

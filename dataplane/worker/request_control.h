@@ -59,4 +59,7 @@ void request_forget_session(struct core *core, struct rte_mbuf *mbuf,
 /* Deals with a datagram of any kind but REQUEST. Takes 'mbuf'. */
 void request_control(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view);
 
+/* Ends the sessions in clear that a change of the users has shut out. The node must have users. */
+void request_follow_users(struct core *core);
+
 #endif

@@ -180,6 +180,7 @@ int admin_http_create(struct admin_http **http, struct event_base *base,
 		h->has_memory_limit = options->has_memory_limit;
 		h->token_file = options->token_file;
 		h->router.is_loopback = node_address_is_loopback(&options->address);
+		h->router.gate = options->gate;
 		h->router.value_size_max = options->value_size_max;
 		if (create_server(h, options))
 			result = read_token(h, SECRET_FILE_START_MS, error, error_size);

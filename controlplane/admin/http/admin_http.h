@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "controlplane/util/log.h"
-#include "dataplane/wire/wire_node_address.h"
+#include "dataplane/access/access_gate.h"
 #include "controlplane/util/secret_file.h"
 #include "dataplane/core/counter_table.h"
 
@@ -140,6 +140,7 @@ struct admin_http_options {
 	struct node_address address; /* none: nothing is served in clear */
 	const char *token_file; /* "" = no token is asked for; outlives the server */
 	const struct log *log;  /* outlives the server */
+	struct gate gate;       /* says whether a request without a login is served */
 	size_t value_size_max; /* bytes of an item's value: a body may have as many, or ADMIN_BODY_SIZE_MIN */
 	uint64_t extra_memory; /* these two are for http_limits_of() */
 	bool has_memory_limit;

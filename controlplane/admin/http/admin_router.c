@@ -208,6 +208,8 @@ static bool admit_user(const struct users *users, const struct admin_call *call,
 static bool admit(const struct admin_router *router, const struct admin_call *call, bool is_public,
 		  struct admin_request *request, struct admin_reply *reply)
 {
+	const enum gate_port port = call->tls ? GATE_PORT_HTTPS : GATE_PORT_HTTP;
+
 	if (router->users)
 		return is_public ||
 		       (router->token.size && is_token_right(router, call->authorization)) ||
@@ -216,6 +218,14 @@ static bool admit(const struct admin_router *router, const struct admin_call *ca
 		admin_reply_error(reply, 401,
 				  "expected the header 'Authorization: Bearer TOKEN' with the "
 				  "token of admin.token_file");
+		return false;
+	}
+	if (!router->token.size && !is_public &&
+	    gate_judge(&router->gate, port, NULL, (struct gate_client){}) != GATE_OPEN) {
+		admin_reply_error(reply, 403,
+				  "a password, a certificate or a private socket guards this node's "
+				  "items, so HTTP needs a login too: set admin.token_file and send "
+				  "that token, or set admin.anonymous to allow");
 		return false;
 	}
 	if (!router->token.size && router->is_loopback && !call->tls &&

@@ -21,6 +21,7 @@ struct admin_router {
 	bool is_loopback;          /* the address in clear is one of this host alone */
 	struct secret_token token; /* size 0 = none is asked for */
 	const struct users *users; /* NULL = there are none */
+	struct gate gate;
 	size_t value_size_max;
 	uint32_t table_count;
 	struct admin_route_table tables[ADMIN_ROUTE_TABLES_MAX];

@@ -11,6 +11,7 @@
 
 #include "controlplane/admin/number_json.h"
 #include "controlplane/admin/routes/inspection_parts.h"
+#include "controlplane/config/options_gate.h"
 #include "controlplane/util/printable.h"
 #include "dataplane/crypto/crypto_client_access.h"
 #include "dataplane/front/front.h"
@@ -46,13 +47,15 @@ __attribute__((format(printf, 3, 4))) static void add(json_t *findings, const ch
 struct open_port {
 	const char *name;
 	struct node_address address;
-	const char *allow_key; /* of the option that lists who may connect; NULL = all may */
-	bool needs_login;
+	/* These clients need no login. It is NULL if all do. */
+	const char *audience;
 	bool is_encrypted;
-	const char *remedy; /* if it needs no login */
+	const char *remedy; /* if it has an audience */
 };
 
-static void judge_port(json_t *findings, struct open_port port)
+#define EVERY_HOST "every host that reaches it"
+
+static void report_port(json_t *findings, struct open_port port)
 {
 	const bool is_local = node_address_is_loopback(&port.address);
 	char address[NODE_ADDRESS_TEXT_SIZE];
@@ -60,13 +63,10 @@ static void judge_port(json_t *findings, struct open_port port)
 	if (port.address.port == 0)
 		return;
 	node_address_format(&port.address, address);
-	if (!port.needs_login)
-		add(findings, "port_open", "%s %s is open%s to %s%s: %s", port.name, address,
+	if (port.audience)
+		add(findings, "port_open", "%s %s is open%s to %s: %s", port.name, address,
 		    port.is_encrypted ? "" : ", in clear,",
-		    is_local         ? "every program of its host"
-		    : port.allow_key ? "every host in "
-				     : "every host that reaches it",
-		    !is_local && port.allow_key ? port.allow_key : "", port.remedy);
+		    is_local ? "every program of its host" : port.audience, port.remedy);
 	else if (!port.is_encrypted && !is_local)
 		add(findings, "port_clear",
 		    "%s %s carries secrets and items in clear: move its clients to a tls_listen "
@@ -74,13 +74,29 @@ static void judge_port(json_t *findings, struct open_port port)
 		    port.name, address);
 }
 
-/* A list with the network 0.0.0.0/0 keeps nobody out. */
-static const char *key_if_limited(const struct option_networks *networks, const char *key)
+/* Returns whether the gate lets a program of this host in without a login. No other client that is
+ * no guest gets more.
+ */
+static bool is_open(const struct security_facts *facts, enum gate_port port)
 {
-	return option_networks_are_limited(networks) ? key : NULL;
+	struct gate gate = options_gate(facts->options);
+	const struct gate_client own = { .address = node_address_localhost(0),
+					 .is_of_cluster = true };
+
+	gate.data_allow = (struct gate_list){};
+	return gate_judge(&gate, port, users_find_anonymous(facts->users), own) == GATE_OPEN;
 }
 
-/* Returns a port that needs a login as the guests find it, if they can reach it. */
+/* Describes whom an open port admits. 'own' is the port's list, and 'text' describes that. */
+static const char *audience_of(const struct option_networks *own, const char *text)
+{
+	if (option_networks_are_limited(own))
+		return text;
+	return own->count > 0 || own->scope == GATE_SCOPE_ALL ? EVERY_HOST
+							      : "every host of a private network";
+}
+
+/* Returns the port as the guests find it, if they can reach it. */
 static struct open_port open_to_guests(const struct option_networks *networks,
 				       struct open_port port)
 {
@@ -90,74 +106,77 @@ static struct open_port open_to_guests(const struct option_networks *networks,
 		is_reached |= network_has(&networks->items[i], &port.address);
 	if (!is_reached)
 		return port;
-	port.needs_login = false;
+	port.audience = audience_of(networks, "every host in users.guest_networks");
 	port.remedy = "let those clients log in, and remove users.guest_networks";
-	if (option_networks_are_limited(networks))
-		port.allow_key = "users.guest_networks";
 	return port;
 }
+
+#define REMOVE_ANONYMOUS "remove the line with the proof none from users.file"
 
 static void judge_front(json_t *findings, const struct security_facts *facts,
 			struct option_door door)
 {
 	const struct options *options = facts->options;
-	const struct option_networks *guests = &options->users_guest_networks;
 	const bool needs_certificate = door.is_tls && options_demand_certificates(options);
-	const bool has_anonymous =
-		facts->users && guests->count == 0 &&
-		users_find(facts->users, &(struct user_proof){ .kind = USER_BY_NOTHING });
 	struct open_port port = {
 		.name = door.key,
-		.allow_key = key_if_limited(&options->tcp_allow, "tcp.allow"),
-		.needs_login = (facts->users && !has_anonymous) || needs_certificate,
 		.is_encrypted = door.is_tls,
-		.remedy = has_anonymous ? "remove the line with the proof none from users.file"
-					: "set users.file",
+		.remedy = options->users_file[0] ? REMOVE_ANONYMOUS : "set users.file",
 	};
 
-	if (has_anonymous && options->users_admits_guests)
-		port.remedy = "set users.guests to off, and give no user the proof none";
+	if (!needs_certificate && is_open(facts, door.is_tls ? GATE_PORT_TCP_TLS : GATE_PORT_TCP))
+		port.audience = audience_of(&options->tcp_allow, "every host in tcp.allow");
 	for (uint32_t i = 0; i < door.listeners->count; i++) {
 		port.address = door.listeners->items[i].endpoint;
-		judge_port(findings, needs_certificate ? port : open_to_guests(guests, port));
+		report_port(findings,
+			    needs_certificate ? port
+					      : open_to_guests(&options->users_guest_networks, port));
 	}
 }
 
-static void judge_data_port(json_t *findings, const struct options *options)
+static void judge_data_port(json_t *findings, const struct security_facts *facts)
 {
+	const struct options *options = facts->options;
+	const bool follows_tcp = options_is_auto(options, "data.allow") &&
+				 option_networks_are_limited(&options->tcp_allow);
 	struct open_port port = {
 		.name = "the UDP data port",
 		.address = node_address_of_ip(options->data_address.host.ip,
 					      (uint16_t)options->data_udp_port),
-		.allow_key = key_if_limited(&options->data_allow, "data.allow"),
-		.needs_login = options->data_refuses_clear,
-		.remedy = "let its clients log in, and set data.clear to refuse",
+		.remedy = options->users_file[0] ? REMOVE_ANONYMOUS : "set users.file",
 	};
 
+	if (options->data_clear == GATE_ANONYMOUS_ALLOW)
+		port.remedy = "let its clients log in, and set data.clear to refuse";
+	if (is_open(facts, GATE_PORT_DATA))
+		port.audience = follows_tcp ? "every private host in tcp.allow"
+					    : audience_of(&options->data_allow,
+							  "every host in data.allow");
 	port = open_to_guests(&options->users_guest_networks, port);
 	/* A client that logs in at this port always encrypts, and any other never does. */
-	port.is_encrypted = port.needs_login;
-	judge_port(findings, port);
+	port.is_encrypted = !port.audience;
+	report_port(findings, port);
 }
 
 static void judge_ports(json_t *findings, const struct security_facts *facts)
 {
 	const struct options *options = facts->options;
-	const bool has_login = options->admin_token_file[0] || options->users_file[0];
+	const bool is_https_open =
+		is_open(facts, GATE_PORT_HTTPS) && !options_demand_certificates(options);
 
-	judge_data_port(findings, options);
+	judge_data_port(findings, facts);
 	for (uint32_t i = 0; i < OPTION_FRONT_DOORS; i++)
 		judge_front(findings, facts, options_front_door(options, i));
-	judge_port(findings, (struct open_port){ "admin.listen", options->admin_listen, NULL,
-						 has_login, false, "set users.file" });
-	judge_port(findings,
-		   (struct open_port){ "admin.tls_listen", options->admin_tls_listen, NULL,
-				       has_login || options_demand_certificates(options), true,
-				       "set users.file" });
+	report_port(findings, (struct open_port){ "admin.listen", options->admin_listen,
+						  is_open(facts, GATE_PORT_HTTP) ? EVERY_HOST : NULL,
+						  false, "set users.file" });
+	report_port(findings,
+		    (struct open_port){ "admin.tls_listen", options->admin_tls_listen,
+					is_https_open ? EVERY_HOST : NULL, true, "set users.file" });
 	if (options->cluster_insecure_bus)
-		judge_port(findings,
-			   (struct open_port){ "cluster.listen", options->cluster_listen, NULL,
-					       false, false, "set cluster.key_file" });
+		report_port(findings,
+			    (struct open_port){ "cluster.listen", options->cluster_listen,
+						EVERY_HOST, false, "set cluster.key_file" });
 }
 
 /* ---- secrets ---- */

@@ -182,8 +182,7 @@ static void print_first_steps(FILE *out)
 	      "    cluster.key_file: /etc/godwit/cluster.key\n"
 	      "    admin.tls_listen: 0.0.0.0:7781\n"
 	      "    memcached.tls_listen: 0.0.0.0:11212\n"
-	      "    resp.tls_listen: 0.0.0.0:6380\n"
-	      "    data.clear: refuse\n\n"
+	      "    resp.tls_listen: 0.0.0.0:6380\n\n"
 	      "For Redis cluster clients, also set resp.cluster_tls_listen: 0.0.0.0:7380\n"
 	      "if the cluster is new or has slots. They connect to each node's address, or to\n"
 	      "its resp.cluster_tls_advertise, so the certificate must name all of these.\n\n"
@@ -191,8 +190,8 @@ static void print_first_steps(FILE *out)
 	      "    export GODWIT_CA_FILE=ca.pem GODWIT_TOKEN_FILE=admin.secret\n"
 	      "    export GODWIT_ADMIN=HOST:7781\n"
 	      "    godwitctl status\n\n"
-	      "Keep ca.key and admin.secret away from the nodes. In a running cluster, set\n"
-	      "data.clear only when all clients of the UDP data port log in.\n",
+	      "Keep ca.key and admin.secret away from the nodes. In a running cluster, keep\n"
+	      "the line `" USERS_FILE_OPEN_LINE "` in users until all clients log in.\n",
 	      out);
 }
 

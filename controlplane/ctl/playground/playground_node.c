@@ -104,7 +104,6 @@ static void set_seeds(struct arguments *arguments, const struct playground_site 
 static void set_secure(struct arguments *arguments, const struct playground_site *site)
 {
 	set(arguments, "admin.listen=off");
-	set(arguments, "data.clear=refuse");
 	set(arguments, "tls.certificate_file=%s/node.pem", site->folder);
 	set(arguments, "tls.key_file=%s/node.key", site->folder);
 	set(arguments, "users.file=%s/users", site->folder);

@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "controlplane/config/option_value.h"
+#include "controlplane/config/users_file.h"
 #include "controlplane/ctl/text/table.h"
 #include "controlplane/util/printable.h"
 #include "storage/index/room.h"
@@ -34,7 +35,7 @@ static const struct copy_texts *texts_of(const struct first_config *config)
 
 static bool has_trust(const struct first_config *config)
 {
-	return config->options.tcp_allow.count > 0;
+	return option_networks_name_hosts(&config->options.tcp_allow);
 }
 
 static bool has_guest_networks(const struct first_config *config)
@@ -115,9 +116,8 @@ static void write_node(const struct first_config *config, FILE *out)
 		config->options.data_workers);
 	if (has_trust(config))
 		fprintf(out,
-			"  # Clients in C, Go and Python need no login, but must be in these "
-			"networks.\n"
-			"  clear: allow\n"
+			"  # Clients in C, Go and Python must be in these networks. They need no\n"
+			"  # login while Redis and memcached clients need none.\n"
 			"  allow: \"%s\"\n",
 			options_value_text(&config->options, "tcp.allow", text));
 	else
@@ -172,7 +172,6 @@ static void write_cluster(const struct first_config *config, FILE *out)
 			(long long)time(NULL));
 }
 
-/* The guests and their networks stand in one file, so that no node gets only the former. */
 static void write_access(const struct first_config *config, FILE *out)
 {
 	char text[OPTION_VALUE_SIZE];
@@ -195,13 +194,9 @@ static void write_access(const struct first_config *config, FILE *out)
 			options_value_text(&config->options, "users.guest_networks", text));
 	if (has_trust(config))
 		fprintf(out,
-			"  # Without a login, Redis and memcached clients may read and write all "
-			"keys.\n"
-			"  guests: on\n"
-			"  guests_comment: ignored\n"
 			"tcp:\n"
-			"  # Only these networks may connect. Without this line, everybody could "
-			"write.\n"
+			"  # Only these networks may connect. By the line `" USERS_FILE_OPEN_LINE "`\n"
+			"  # in the file of the users, they need no login.\n"
 			"  allow: \"%s\"\n",
 			options_value_text(&config->options, "tcp.allow", text));
 	else if (config->is_cache)

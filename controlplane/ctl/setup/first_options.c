@@ -18,14 +18,15 @@ static bool append(struct ctl *ctl, struct options *options, const char *key, co
 {
 	const struct option_origin origin = options_origin(options, key);
 	char former[OPTION_VALUE_SIZE], all[2 * OPTION_VALUE_SIZE];
-	const bool is_empty = strcmp(options_value_text(options, key, former), "none") == 0;
+	const bool is_empty = strcmp(options_value_text(options, key, former), "none") == 0 ||
+			      options_is_auto(options, key);
 
 	snprintf(all, sizeof(all), "%s,%s", former, text);
 	return options_set(options, key, is_empty ? text : all, origin, ctl->err) == 0;
 }
 
-/* Appends the value of each 'flag' to the option 'key', whose value is 'networks'. An empty tcp.allow
- * admits everybody, so an unset variable of a script must not lead to an empty list.
+/* Appends the value of each 'flag' to the option 'key', whose value is 'networks'. An unset
+ * variable of a script must not lead to a list that keeps nobody out.
  */
 static enum ctl_exit take_networks(struct ctl *ctl, struct options *options, int *argc, char **argv,
 				   const char *flag, const char *key,
@@ -71,7 +72,7 @@ enum ctl_exit first_options_take(struct ctl *ctl, struct first_config *config, i
 		code = take_networks(ctl, options, argc, argv, "--trust", "tcp.allow",
 				     &options->tcp_allow);
 	if (code == CTL_OK && options->users_guest_networks.count > 0 &&
-	    options->tcp_allow.count > 0)
+	    option_networks_name_hosts(&options->tcp_allow))
 		return command_usage(ctl, "choose --guests, with which clients of other networks "
 					  "log in, or --trust, which refuses them");
 	return code;

@@ -24,14 +24,9 @@
 #define MODE_SECRET 0600
 #define MODE_PUBLIC 0644
 #define CERTIFIED_HOSTS_MAX 1024u
-/* The Helm chart relies on this comment in the files of secure init. */
-#define GUESTS_COMMENT                                                                             \
-	"# The next comment has no effect while the option users.guests is off, its "              \
-	"default.\n" USERS_FILE_GUESTS
 #define FORMAT_COMMENT                                                                             \
 	"# Each line has a user's name, right, proof and keys. Comments have no effect.\n"         \
 	"# godwitctl user add and user remove edit this file."
-static_assert(sizeof(FORMAT_COMMENT) <= sizeof(GUESTS_COMMENT), "make_user() has room for both");
 
 /* ---- files ---- */
 
@@ -428,7 +423,7 @@ static enum ctl_exit make_user(struct ctl *ctl, const char *folder, const char *
 			       const char *right, const char *comment)
 {
 	struct secure_secret secret;
-	char path[PATH_MAX], line[sizeof(secret.proof) + sizeof(GUESTS_COMMENT) + 16];
+	char path[PATH_MAX], line[sizeof(secret.proof) + sizeof(FORMAT_COMMENT) + 16];
 	enum ctl_exit code = secure_secret_make(ctl, &secret);
 
 	if (code == CTL_OK)
@@ -452,9 +447,8 @@ bool secure_files_need_authority(const char *folder)
 	       !has_file(folder, "node.pem");
 }
 
-/* Does the work of secure_files_init(). 'comment' follows the admin's line in a new file of users. */
-static enum ctl_exit fill_folder(struct ctl *ctl, const char *folder, const char *const *hosts,
-				 uint32_t host_count, const char *comment)
+enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char *const *hosts,
+				uint32_t host_count)
 {
 	const struct certificate_request authority = { .use = CERTIFICATE_AUTHORITY,
 						       .name = "Godwit cluster authority",
@@ -471,14 +465,8 @@ static enum ctl_exit fill_folder(struct ctl *ctl, const char *folder, const char
 	if (code == CTL_OK && !has_file(folder, "cluster.key"))
 		code = make_cluster_key(ctl, folder);
 	if (code == CTL_OK && !has_file(folder, "users"))
-		code = make_user(ctl, folder, "admin", "admin", comment);
+		code = make_user(ctl, folder, "admin", "admin", "\n" FORMAT_COMMENT);
 	return code;
-}
-
-enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char *const *hosts,
-				uint32_t host_count)
-{
-	return fill_folder(ctl, folder, hosts, host_count, "\n" GUESTS_COMMENT);
 }
 
 /* Returns what 'writer' writes, which the caller frees, or NULL. */
@@ -530,11 +518,26 @@ enum ctl_exit secure_files_change_hosts(struct ctl *ctl, const struct first_conf
 	return code;
 }
 
+/* Returns whether the folder has users already, and one of them has the proof none. */
+static bool has_anonymous_user(const char *folder)
+{
+	struct users *users = users_create();
+	char path[PATH_MAX], error[256];
+	const bool has = users &&
+			 users_file_read(users, join(path, folder, "/", "users"),
+					 SECRET_FILE_START_MS, error, sizeof(error)) == 0 &&
+			 users_find_anonymous(users);
+
+	users_destroy(users);
+	return has;
+}
+
 /* The configuration is written last, so a run that has failed can be repeated. */
 enum ctl_exit secure_files_init_cluster(struct ctl *ctl, const struct first_config *config)
 {
-	/* Scripts may still set users.guests in other files, and that option needs its comment. */
-	const bool has_guest_networks = config->options.users_guest_networks.count > 0;
+	const bool has_trust = option_networks_name_hosts(&config->options.tcp_allow);
+	const bool has_guests = config->options.users_guest_networks.count > 0;
+	const bool is_open = has_anonymous_user(config->folder);
 	const char *hosts[OPTION_ENDPOINT_COUNT_MAX];
 	char path[PATH_MAX], *text;
 	enum ctl_exit code;
@@ -547,12 +550,20 @@ enum ctl_exit secure_files_init_cluster(struct ctl *ctl, const struct first_conf
 			"and for "
 			"a new node godwitctl host add",
 			path);
+	join(path, config->folder, "/", "users");
+	if (is_open && !has_trust && !has_guests)
+		return command_fail(ctl, CTL_NO,
+				    "nothing was changed, because %s admits clients without a login: "
+				    "remove its line with the proof none, or name their network by "
+				    "--guests or --trust",
+				    path);
 	for (uint32_t i = 0; i < config->host_count; i++)
 		hosts[i] = config->hosts[i];
-	code = fill_folder(ctl, config->folder, hosts, config->host_count,
-			   has_guest_networks ? "\n" FORMAT_COMMENT : "\n" GUESTS_COMMENT);
+	code = secure_files_init(ctl, config->folder, hosts, config->host_count);
 	if (code == CTL_OK && !has_file(config->folder, "app.secret"))
 		code = make_user(ctl, config->folder, "app", "write", "");
+	if (code == CTL_OK && has_trust && !is_open)
+		code = secure_files_add_user(ctl, path, USERS_FILE_OPEN_LINE);
 	if (code != CTL_OK)
 		return code;
 	text = compose(config, first_config_write);

@@ -163,12 +163,12 @@ static uint32_t check_users(const struct check *check)
 	if (users && passwords[0] && can_be_read_twice(passwords))
 		mistakes += judge_file(check,
 				       memcached_users_read(users, passwords, SECRET_FILE_START_MS,
-							    check->log, error, sizeof(error)),
+							    error, sizeof(error)),
 				       "tcp.password_file", error);
 	if (users && file[0] && can_be_read_twice(file))
 		mistakes += judge_file(check,
-				       users_file_read(users, file, OPTION_GUESTS_OFF,
-						       SECRET_FILE_START_MS, error, sizeof(error)),
+				       users_file_read(users, file, SECRET_FILE_START_MS,
+						       error, sizeof(error)),
 				       "users.file", error);
 	users_destroy(users);
 	return mistakes;

@@ -119,7 +119,7 @@ static uint64_t reserve_of(const struct options *options, uint64_t limit)
 	const uint64_t wanted = RTE_MAX(pools, all);
 	const uint64_t size = RTE_MIN(wanted, limit / 2) / MIB * MIB;
 
-	if (options->storage_eviction == EVICTION_ON && !options->may_get_huge_pages)
+	if (options_evict(options) && !options->may_get_huge_pages)
 		return PROGRAM_SIZE;
 	return RTE_MAX(size, PROGRAM_SIZE);
 }

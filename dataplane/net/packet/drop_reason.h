@@ -43,7 +43,7 @@
 	  "a kind of datagram that nodes do not accept")                                           \
 	X(ARP_UNASKED, arp_unasked, "an ARP reply from a host that was not asked")                 \
 	X(NEED_HELLO_LIMITED, need_hello_limited, "no valid session, too many NEED_HELLOs sent")   \
-	X(HELLO_NOT_ALLOWED, hello_not_allowed, "a HELLO of a host that is not in data.allow")      \
+	X(HELLO_NOT_ALLOWED, hello_not_allowed, "a HELLO of a host that data.allow refuses")        \
 	X(HELLO_LIMITED, hello_limited, "a HELLO with a ticket while too many others came")        \
 	X(SESSION_TABLE_FULL, session_table_full, "a HELLO while all sessions are in use")         \
 	X(SESSION_OVER, session_over, "a GOODBYE for a session that has ended")                    \

@@ -3,7 +3,7 @@
 #include "dataplane/wire/wire_node_address.h"
 
 #include "dataplane/access/access_client_refusal.h"
-#include "dataplane/net/packet/net_network_list.h"
+#include "dataplane/access/access_network_list.h"
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_map.h"
 #include "tests/unit/unit.h"

@@ -2,16 +2,15 @@
 /* Matches hosts against lists of IPv4 and IPv6 networks, such as those that may be clients. The
  * functions touch only their arguments, so any thread may call them.
  */
-#ifndef DATAPLANE_NET_NET_NETWORK_LIST_H
-#define DATAPLANE_NET_NET_NETWORK_LIST_H
+#ifndef DATAPLANE_ACCESS_ACCESS_NETWORK_LIST_H
+#define DATAPLANE_ACCESS_ACCESS_NETWORK_LIST_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "dataplane/wire/wire_node_address.h"
 
-/* A list has room for 16 configured networks, and three for this host itself. */
-#define NETWORK_LIST_MAX 19u
+#define NETWORK_LIST_MAX 16u
 
 struct network {
 	/* This is any address in the network. Its port is not used. */
