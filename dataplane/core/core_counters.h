@@ -25,7 +25,7 @@
 	X(HELLOS_CHALLENGED, hellos_challenged, "HELLOs answered with a challenge")                \
 	X(HELLOS_GRANTED, hellos_granted, "HELLOs answered with a session")                        \
 	X(HELLOS_CLEAR, hellos_clear, "HELLOs answered with a session in clear")                   \
-	X(HELLOS_REFUSED, hellos_refused, "HELLOs refused for their ticket, or by data.clear")     \
+	X(HELLOS_REFUSED, hellos_refused, "HELLOs refused for their ticket, or for lack of one")   \
 	X(GOODBYES, goodbyes, "sessions ended by their clients")                                   \
 	X(PINGS, pings, "PINGs answered")                                                          \
 	X(PONGS, pongs, "PINGs over the data network that other nodes answered")                   \

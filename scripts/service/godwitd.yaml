@@ -7,7 +7,7 @@ data:
   # UDP sockets of this host, which need no rights. For the host's network card see /usr/share/doc/godwit/operating.md.
   port:
     kind: socket
-  address: 127.0.0.1/8 # of this host; with another one, everybody who reaches it can read and write all data
+  address: 127.0.0.1/8 # of this host; with another one, all hosts of private networks can read and write all data
 
 storage:
   memory: 1G

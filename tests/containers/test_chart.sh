@@ -126,7 +126,7 @@ test_a_rendering_has_the_options_of_the_last_release() {
 	use_chart_of "$LAST_RELEASE"
 	for values in mode=cache existingSecret=own,metrics.enabled=true users.enabled=true,tls.enabled=true; do
 		CHART=$OLD_CHART render --set "$values" >"$WORK/rendered"
-		before=$(options | sed s/memcached.connections/tcp.connections/ | xargs -n 1 | sort)
+		before=$(echo "$(options)" --set={data,tcp}.allow=0.0.0.0/0,::/0 | sed 's/memcached.connections/tcp.connections/; s/--set=users.guests=on//' | xargs -n 1 | sort)
 		render --set "$values" >"$WORK/rendered"
 		expect_equal "options with $values" "$(options | xargs -n 1 | sort)" "$before"
 	done
@@ -141,27 +141,37 @@ test_a_store_without_persistence_saves_nothing() {
 }
 
 test_only_metrics_without_users_admit_guests() {
-	local values
-	render --set existingSecret=own,metrics.enabled=true >"$WORK/rendered"
-	expect_match "options" "$(options)" 'users.guests=on'
-	render --set metrics.enabled=true,options.data.clear=allow >"$WORK/rendered"
-	expect_match "options beside data.clear" "$(options)" 'users.guests=on'
-	for values in users.enabled=true metrics.enabled=false options.data.clear=refuse options.users.file=/mine options.users.guests=off; do
-		render --set "existingSecret=own,metrics.enabled=true,$values" >"$WORK/rendered"
-		[[ $(options) != *users.guests=on* ]] || fail "guests are admitted with $values"
+	local values users='base64.b64decode(it["data"]["users"]).decode()'
+	render --set metrics.enabled=true >"$WORK/rendered"
+	expect_match "users" "$(rendered Secret/godwit "$users")" '^all write none \*'
+	# The Secret of an earlier rendering is immutable, and may lack that line.
+	expect_match "options" "$(options)" 'users.guest_networks=0.0.0.0/0,::/0'
+	for values in users.enabled=true metrics.enabled=false; do
+		render --set "metrics.enabled=true,$values" >"$WORK/rendered"
+		[[ $(rendered Secret/godwit "$users") != *@(none|#)* ]] || fail "the users admit guests with $values"
 	done
-	expect_refusal users.enabled=true,options.users.guests=on 'remove that option'
+	for values in users.enabled=true metrics.enabled=false existingSecret=own options.{data.clear=refuse,users.file=/mine,tcp.password_file=/mine}; do
+		render --set "metrics.enabled=true,$values" >"$WORK/rendered"
+		[[ $(options) != *guest* ]] || fail "guests are admitted with $values"
+	done
+	for values in options.users.guests={on,off} options.users.guests_comment=ignored 'extraEnv[0].name=GODWITD_USERS_GUESTS,extraEnv[0].value=on'; do
+		expect_refusal "$values" 'is no option: remove it.*all write none'
+	done
 }
 
-# A copy of the chart reads the users of existingSecret from a file instead of the cluster. They lack the comment that admits guests.
-test_the_chart_knows_when_guests_need_no_comment() {
-	local values=existingSecret=own,metrics.enabled=true,options.users.guests=on
-	cp -r "$CHART" "$WORK/chart"
-	sed -i 's/lookup "v1" "Secret" .* | b64dec -}}$/.Files.Get "users" -}}/' "$WORK/chart/templates/_release.tpl"
-	echo "prometheus read sha256:00 *" >"$WORK/chart/users"
-	expect_match "warnings" "$(CHART=$WORK/chart render --set "$values" | grep '^# WARNING')" 'existingSecret demands a login'
-	CHART=$WORK/chart render --set "$values,options.users.guests_comment=ignored" >"$WORK/rendered"
-	expect_equal "warnings about the users if the comment is ignored" "$(grep -c 'WARNING.*key .users.' "$WORK/rendered")" 0
+lists_of() {
+	render --set "$1" >"$WORK/rendered"
+	options | xargs -n 1 | sed -n 's/^--set=\(.*allow=\)/\1/p' | xargs
+}
+
+test_public_addresses_are_admitted_only_behind_another_guard() {
+	local all=0.0.0.0/0,::/0 outside='service.type=LoadBalancer,service.loadBalancerSourceRanges={192.0.2.0/24}'
+	expect_equal "behind the NetworkPolicy" "$(lists_of replicas=3)" "data.allow=$all tcp.allow=$all"
+	expect_equal "without it" "$(lists_of networkPolicy.enabled=false)" ""
+	expect_equal "with users" "$(lists_of networkPolicy.enabled=false,users.enabled=true)" "tcp.allow=$all"
+	expect_equal "behind a balancer" "$(lists_of "networkPolicy.enabled=false,$outside")" "tcp.allow=$all"
+	expect_equal "with the user's list" "$(lists_of options.tcp.allow=10.1.0.0/16)" "tcp.allow=10.1.0.0/16"
+	expect_equal "with the user's variable" "$(lists_of 'extraEnv[0].name=GODWITD_TCP_ALLOW,extraEnv[0].value=private')" ""
 }
 
 test_an_immutable_secret_is_ready_for_metrics() {

@@ -60,19 +60,13 @@ test_harmful_upgrades_are_refused() {
 	namespace_create
 	"$GODWITCTL" secure init "$WORK/own" localhost >/dev/null
 	"$GODWITCTL" user add "$WORK/own/users" prometheus read >"$WORK/own/prometheus.secret" 2>/dev/null
-	kubectl create secret generic with-guests --from-file "$WORK/own" >/dev/null
-	sed -i '/^#/d' "$WORK/own/users"
 	kubectl create secret generic own --from-file "$WORK/own" >/dev/null
 	echo 'all write none *' >>"$WORK/own/users"
 	kubectl create secret generic with-all --from-file "$WORK/own" >/dev/null
 	helm install godwit "$CHART" "${IDLE[@]}" --set existingSecret=own,replicas=5 >/dev/null
 
 	expect_refused_upgrade metrics.enabled=true 'would lock out all clients'
-	release_upgrade --set metrics.enabled=true,existingSecret=with-guests
-	expect_refused_upgrade options.users.guests=off 'would lock out all clients'
-	release_upgrade --set existingSecret=with-all,options.users.guests=off
-	release_upgrade --set options.users.guests=null
-	[[ $(kubectl get statefulset godwit -o json) != *users.guests* ]] || fail "an upgrade has added users.guests"
+	release_upgrade --set metrics.enabled=true,existingSecret=with-all
 	release_upgrade --set users.enabled=true,tls.enabled=true
 	expect_match "the notes" "$(cat "$WORK/notes")" 'WARNING: Clients still need no login'
 	expect_refused_upgrade tls.existingSecret=godwit-tls 'Helm would delete the Secret'
@@ -85,6 +79,43 @@ test_harmful_upgrades_are_refused() {
 	wait_until 30 slowly kubectl get pvc data-godwit-3
 	helm uninstall godwit >/dev/null
 	expect_match "the notes of a smaller release" "$(helm install godwit "$CHART" "${IDLE[@]}")" 'data-godwit-3 is left from a larger release'
+}
+
+pod_template() {
+	kubectl get statefulset godwit --output 'jsonpath={.spec.template}'
+}
+
+# The last release admits guests by a comment in the users.
+test_guests_of_the_last_release_stay_or_stop_the_upgrade() {
+	local before comment
+	namespace_create
+	use_chart_of "$LAST_RELEASE"
+	comment=$(grep '^# This line' "$OLD_CHART/templates/_helpers.tpl")
+	"$GODWITCTL" secure init "$WORK/own" localhost >/dev/null
+	"$GODWITCTL" user add "$WORK/own/users" prometheus read >"$WORK/own/prometheus.secret" 2>/dev/null
+	echo "$comment" >>"$WORK/own/users"
+	kubectl create secret generic own --from-file "$WORK/own" >/dev/null
+	helm install godwit "$OLD_CHART" "${IDLE[@]}" --set existingSecret=own,metrics.enabled=true >/dev/null
+	before=$(pod_template)
+	expect_refused_upgrade replicas=3 'add the line .all write none \*. to the key .users. of the Secret own'
+	expect_equal "the pods" "$(pod_template)" "$before"
+	echo 'all write none *' >>"$WORK/own/users"
+	kubectl create secret generic own --from-file "$WORK/own" --dry-run=client --output yaml | kubectl replace -f - >/dev/null
+	release_upgrade
+	[[ $(pod_template) != *guest* ]] || fail "the pods still have an option for guests"
+	helm uninstall godwit >/dev/null
+
+	helm install godwit "$OLD_CHART" "${IDLE[@]}" --set metrics.enabled=true >/dev/null
+	release_upgrade
+	expect_match "generated users" "$(secret_of godwit users)" '^all write none \*'
+
+	# A Secret from `helm template` is immutable, and has only the comment if metrics came later.
+	{ echo "$comment"; secret_of godwit users | grep sha256; } | base64 -w 0 >"$WORK/users"
+	kubectl patch secret godwit --patch "{\"immutable\": true, \"data\": {\"users\": \"$(cat "$WORK/users")\"}}" --field-manager helm >/dev/null
+	release_upgrade --force-conflicts
+	expect_match "the pods beside an immutable Secret" "$(pod_template)" 'users.guest_networks=0.0.0.0/0'
+	release_upgrade --set users.enabled=true
+	[[ $(pod_template) != *guest* ]] || fail "users.enabled has left the guests in"
 }
 
 test_only_named_clients_get_scripts() {

@@ -58,7 +58,7 @@ class Prober:
         self.wire = eth.Wire(device)
         self.admin = Admin()
         self.rng = random.Random(7700)
-        self.node = fates.Node(self.wire.resolve("198.19.255.255", NODE), NODE, workers=workers)
+        self.node = fates.Node(self.wire.resolve("100.65.255.255", NODE), NODE, workers=workers)
         self.bytes_in = Counter()  # of senders that have not proved their address, by it
         self.bytes_out = Counter()
         self.sent = 0
@@ -69,7 +69,7 @@ class Prober:
     def sender(self):
         """An address and port nobody had before."""
         self.addresses += 1
-        return f"198.18.{self.addresses >> 8 & 255}.{self.addresses & 255}", self.rng.randrange(1024, 65536)
+        return f"100.64.{self.addresses >> 8 & 255}.{self.addresses & 255}", self.rng.randrange(1024, 65536)
 
     def ethernet(self, packet, ethertype=eth.IPV4):
         return eth.ethernet(packet, self.node.mac, self.wire.mac, ethertype)
@@ -231,7 +231,7 @@ def with_field(frame, at, size, values):
 
 def link_layer(p):
     """Ethernet, VLAN, IPv6, ARP."""
-    packet = eth.udp(wire.header(wire.PING), "198.18.0.1", NODE, 4000, 7700)
+    packet = eth.udp(wire.header(wire.PING), "100.64.0.1", NODE, 4000, 7700)
     others = [eth.BROADCAST, bytes(6), p.wire.mac, eth.mac("01:00:5e:00:00:01"), eth.mac("33:33:00:00:00:01"),
               eth.mac("02:00:00:00:00:01")]
     frames = [eth.ethernet(packet, m, p.wire.mac) for m in others]

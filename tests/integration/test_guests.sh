@@ -136,30 +136,41 @@ test_trust_needs_no_comment_and_still_refuses_users_outside() {
 	expect_match "its advice" "$(cat "$WORK/output")" 'data.allow'
 }
 
-test_users_guests_still_decides_in_the_files_of_init() {
+test_a_line_of_the_users_admits_the_trusted_network() {
 	PRODUCTION_TRUST=10.77.0.9 prepare_the_machines ''
-	sed -i 's/guests: on/guests: off/' "$WORK"/{a,b,c}/godwitd.yaml
 	start_the_nodes
-	expect_match "a write without a login" "$(in_net inside redis-cli -h 10.77.0.2 set k v)" NOAUTH
-	"$GODWITCTL" init "$WORK/plain" --store a b c >"$WORK/output"
-	grep -q '^#.*users.guests' "$WORK/plain/users" || fail "users.guests would admit nobody beside this file of users"
+	expect_equal "a write without a login" "$(in_net inside redis-cli -h 10.77.0.2 set k v)" OK
+	"$GODWITCTL" user remove "$WORK/secrets/users" all >"$WORK/output"
+	wait_until 10 logged b 'uses a file that has changed kind=users'
+	expect_equal "ports without that line" "$(served_ports inside 10.77.0.2)" ''
+}
+
+# The line would otherwise admit all private networks, because the new file has no tcp.allow.
+test_init_keeps_no_users_that_need_no_login() {
+	"$GODWITCTL" init "$WORK/new" --store --trust 10.0.1.0/24 a b c >"$WORK/output"
+	rm "$WORK/new/godwitd.yaml"
+	expect_equal "exit code" "$(code_of "$GODWITCTL" init "$WORK/new" --store a b c)" 1
+	expect_match "message" "$(cat "$WORK/output")" 'users admits clients without a login'
+	"$GODWITCTL" init "$WORK/new" --store --trust private a b c >"$WORK/output"
+	expect_equal "lines without a login" "$(grep -c none "$WORK/new/users")" 1
+	expect_equal "lists" "$(grep -c 'allow: "private"' "$WORK/new/godwitd.yaml")" 2
 }
 
 test_init_and_the_node_refuse_what_would_admit_every_network() {
 	local line words check=("$GODWITD" --check-config --config "$WORK/new/godwitd.yaml")
-	for line in --guests{,=,=none,=::/0,=0.0.0.0/0,=10.0/8} '--guests 10.0.0.0/8 --trust 10.0.0.0/8'; do
+	for line in --{guests,trust}{,=,=none,=auto,=::/0,=0.0.0.0/0,=10.0/8,=10.0.0.1/8} '--guests 10.0.0.0/8 --trust 10.0.0.0/8'; do
 		read -ra words <<<"$line"
 		expect_equal "exit code for $line" "$(code_of "$GODWITCTL" init "$WORK/new" --store a b c "${words[@]}")" 2
 	done
 	expect_match "steps" "$("$GODWITCTL" init "$WORK/new" --store --guests 10.0.1.0/24 --guests fd00::/64 127.0.0.{1,2,3})" \
 		'Clients in 10.0.1.0/24,fd00::/64 need no TLS.*Clients elsewhere log in'
-	! grep guests "$WORK/new/users" || fail "the file of users has the comment that admits guests"
+	! grep none "$WORK/new/users" || fail "the file of users has a line that admits other clients"
 	sed -i "s,/etc/godwit,$WORK/new,; s,/var/lib/godwit,$WORK,; s/memory: 1G/memory: 128M/" "$WORK/new/godwitd.yaml"
 	net_create a
 	use_defaults_of_users
 	expect_equal "exit code of the check" "$(code_of in_net a "${check[@]}")" 0
 	expect_match "the check of an open data port" "$(in_net a "${check[@]}" --set data.clear=allow 2>&1)" \
-		'users.guest_networks: expected data.clear: refuse'
+		'users.guest_networks: expected either this or data.clear: allow'
 }
 
 run_tests

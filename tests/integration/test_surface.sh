@@ -138,6 +138,16 @@ unpack_init() {
 		openssl x509 -req -copy_extensions copy -CA "$WORK/init/ca.pem" -CAkey "$1/ca.key" -days 365 -out "$WORK/init/node.pem" 2>"$WORK/output"
 }
 
+# replace_users_guests: takes the step of docs/reference/upgrading.md for the files of `init --trust`. The node refuses them without it.
+replace_users_guests() {
+	local file=$WORK/init/godwitd.yaml
+	grep -q '^  guests: on' "$file" || return 0
+	expect_equal "exit code with users.guests" "$(code_of "$GODWITD" --print-config --config "$file")" 1
+	expect_match "its remedy" "$(cat "$WORK/output")" 'users.guests: .*add the line .all write none \*. to users.file'
+	echo 'all write none *' >>"$WORK/init/users"
+	sed -i '/^  guests\(_comment\)\?:/d' "$file"
+}
+
 test_a_stored_cluster_of_init_starts_with_its_slots_and_kept_copies() {
 	local folder
 	net_create a
@@ -162,6 +172,7 @@ test_a_stored_store_of_init_serves_its_trusted_network() {
 	net_create a
 	for folder in "$TOP"/tests/surface/*/init-trust; do
 		unpack_init "$folder"
+		replace_users_guests
 		unpack_members "$folder"
 		members_of_init
 		expect_equal "a read without a login" "$(in_net a redis-cli get key-7)" value-7
@@ -176,6 +187,7 @@ test_a_stored_cache_of_init_serves_its_trusted_network() {
 	net_create a
 	for folder in "$TOP"/tests/surface/*/init-cache; do
 		unpack_init "$folder"
+		replace_users_guests
 		members_of_init
 		expect_equal "a write without a login" "$(in_net a redis-cli set key value)" OK
 		expect_equal "a read of godwitctl" "$(ctl_by_stored_variables "$folder" get key)" value

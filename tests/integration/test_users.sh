@@ -17,28 +17,6 @@ status_of() {
 	https "$@" -o /dev/null -w '%{http_code}'
 }
 
-is_login_demanded() {
-	[[ $(tls_cli get a) = *NOAUTH* ]]
-}
-
-test_guests_need_the_option_and_the_line() {
-	local file=$WORK/own/users
-	prepare
-	"$GODWITCTL" secure init "$WORK/own" localhost >/dev/null
-	"$GODWITCTL" user add "$file" app write app: >/dev/null 2>&1
-	"$GODWITCTL" user remove "$file" app >/dev/null 2>&1
-	grep -qxFf <(grep '^#' "$file") "$HERE/../../scripts/container/chart/templates/_helpers.tpl" || fail "the chart has another line"
-	export GODWIT_TOKEN_FILE=$WORK/own/admin.secret
-	tls_node --set users.file="$file"
-	is_login_demanded || fail "the line alone admits clients"
-	node_stop a/1
-	tls_node --set users.file="$file" --set users.guests=on
-	expect_equal "without a login" "$(tls_cli set a x) $(status_of /v1/items/a)" "OK 401"
-	sed -i '/^#/d' "$file"
-	"$GODWITCTL" user add "$file" prometheus read >/dev/null 2>&1
-	wait_until 10 is_login_demanded
-}
-
 test_one_file_guards_all_ports() {
 	local ann=(--cert "$WORK/ann.pem" --key "$WORK/ann.key")
 	prepare
@@ -49,7 +27,6 @@ test_one_file_guards_all_ports() {
 	export GODWIT_TOKEN_FILE=$WORK/token
 	tls_node --set users.file="$WORK/users" --set tcp.password_file="$WORK/passwords" --set admin.token_file="$WORK/token" \
 		--set tls.client_ca_file="$WORK/ca.pem" --set tls.client_certificates=optional --set memcached.listen=11211
-	logged a/1 'warning config: users.file does not guard the UDP data port' || fail "no warning of the open data port"
 	expect_match "without a login" "$(tls_cli get app:1)" NOAUTH
 	expect_equal "its key" "$(REDISCLI_AUTH=one tls_cli --user app set app:1 x)" OK
 	expect_match "another key" "$(REDISCLI_AUTH=one tls_cli get b)" NOPERM

@@ -137,7 +137,8 @@ static void judge_front(json_t *findings, const struct security_facts *facts,
 static void judge_data_port(json_t *findings, const struct security_facts *facts)
 {
 	const struct options *options = facts->options;
-	const bool follows_tcp = options_is_auto(options, "data.allow") &&
+	const struct gate gate = options_gate(options);
+	const bool follows_tcp = !gate_list_is_set(&gate.data_allow) &&
 				 option_networks_are_limited(&options->tcp_allow);
 	struct open_port port = {
 		.name = "the UDP data port",

@@ -54,8 +54,10 @@
 {{- if and $values.users.accounts (not $values.users.enabled) -}}
   {{- fail "users.accounts has no effect, and clients would need no login: set users.enabled=true" -}}
 {{- end -}}
-{{- if and $values.users.enabled (include "godwit.hasGuests" .) -}}
-  {{- fail "users.guests would admit clients without a login in spite of users.enabled: remove that option" -}}
+{{- range list "users.guests" "users.guests_comment" -}}
+  {{- if include "godwit.isGiven" (list $values .) -}}
+    {{- fail (printf "%s is no option: remove it. If clients have to log in, set users.enabled=true. If they need not, the users of an existingSecret need the line `all write none *`" .) -}}
+  {{- end -}}
 {{- end -}}
 {{- if and $values.users.accounts $values.existingSecret -}}
   {{- fail "users.accounts has no effect with existingSecret: put these users into that Secret's key `users`" -}}

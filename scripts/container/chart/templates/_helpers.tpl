@@ -91,9 +91,9 @@ godwit/{{ .Release.Namespace }}/{{ include "godwit.name" . }}
 {{- .Values.tls.existingSecret | default (printf "%s-tls" (include "godwit.name" .)) -}}
 {{- end -}}
 
-{{/* The comment that `godwitctl secure init` writes into the users' file. */}}
-{{- define "godwit.guestsLine" -}}
-# This line lets clients in without a login where users.guests is on, as in a chart without users.enabled.
+{{/* Takes the text of a users' file. Not empty if a user has the proof none, and so needs no login. */}}
+{{- define "godwit.hasAnonymous" -}}
+{{- if regexMatch `(?m)^[ \t]*[^#\s]\S*[ \t]+(read|write|admin)[ \t]+none\s` . }}yes{{ end -}}
 {{- end -}}
 
 {{/* Not empty if the nodes have a users.file. Prometheus is a user, also where clients need not log in. */}}

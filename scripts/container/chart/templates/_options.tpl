@@ -43,11 +43,6 @@
 {{- if has $value (list "on" "true" "yes") }}on{{ else if eq $value "auto" }}auto{{ else }}off{{ end -}}
 {{- end -}}
 
-{{/* Not empty if users.guests is on in the pods. */}}
-{{- define "godwit.hasGuests" -}}
-{{- if has (include "godwit.valueOf" (list . "users.guests")) (list "on" "true" "yes") }}yes{{ end -}}
-{{- end -}}
-
 {{/* Not empty if the pods place keys by Redis' slots. */}}
 {{- define "godwit.hasSlots" -}}
 {{- range list "resp.cluster_listen" "resp.cluster_tls_listen" "storage.slots" -}}
@@ -107,16 +102,17 @@
 {{- if and (not $values.users.enabled) (include "godwit.namesItsClients" .) (include "godwit.hasLaterDefaults" .) -}}
   {{- $_ := set $defaults "resp.scripts" "on" -}}
 {{- end -}}
-{{- if and $values.metrics.enabled (not $values.users.enabled) -}}
-  {{- /* Whoever sets these two options arranges the login without the chart. Running pods that go by their file alone keep doing so. */ -}}
-  {{- $given := dict -}}
-  {{- include "godwit.flatten" (list $given "" $values.options) -}}
-  {{- $refusesClear := and (include "godwit.isGiven" (list $values "data.clear")) (ne (get $given "data.clear") "allow") -}}
-  {{- $pod := include "godwit.running" . | fromJson | dig "spec" "template" dict | toJson -}}
-  {{- $goesByFile := and (contains "--set=users.file=" $pod) (not (contains "--set=users.guests=on" $pod)) -}}
-  {{- if not (or (include "godwit.isGiven" (list $values "users.file")) $refusesClear $goesByFile) -}}
-    {{- $_ := set $defaults "users.guests" "on" -}}
-  {{- end -}}
+{{- /* Pods and clients may have public addresses, as they do with IPv6. The image's list stays only if nothing else keeps strangers out. */ -}}
+{{- $everybody := "0.0.0.0/0,::/0" -}}
+{{- if or $values.networkPolicy.enabled $values.users.enabled (ne $values.service.type "ClusterIP") -}}
+  {{- $_ := set $defaults "tcp.allow" $everybody -}}
+{{- end -}}
+{{- if and $values.networkPolicy.enabled (not (include "godwit.isGiven" (list $values "tcp.allow"))) -}}
+  {{- $_ := set $defaults "data.allow" $everybody -}}
+{{- end -}}
+{{- if include "godwit.needsGuestNetworks" . -}}
+  {{- $_ := set $defaults "users.guest_networks" $everybody -}}
+  {{- $_ := set $defaults "data.clear" "refuse" -}}
 {{- end -}}
 {{- range $option, $value := $defaults -}}
   {{- if not (include "godwit.isGiven" (list $values $option)) }}{{ $_ := set $options $option $value }}{{ end -}}

@@ -48,12 +48,26 @@
 {{- $hasPasswords := include "godwit.isGiven" (list .Values "tcp.password_file") -}}
 {{- if and .Values.existingSecret (include "godwit.hasUsersFile" .) (not $hasPasswords) -}}
   {{- with lookup "v1" "Secret" .Release.Namespace .Values.existingSecret | dig "data" "users" "" | b64dec -}}
-    {{- $ignoresComment := eq (include "godwit.valueOf" (list $ "users.guests_comment")) "ignored" -}}
-    {{- $hasGuests := and (or $ignoresComment (contains (include "godwit.guestsLine" $) .)) (not (empty (include "godwit.hasGuests" $))) -}}
-    {{- regexMatch `(?m)^[ \t]*[^#\s]\S*[ \t]+(read|write)[ \t]+none\s` . | or $hasGuests | ternary "open" "closed" -}}
+    {{- include "godwit.hasAnonymous" . | empty | ternary "closed" "open" -}}
   {{- else -}}
     unknown
   {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if metrics have brought users to a release whose clients need no login, and its generated Secret may lack the line for them.
+     An immutable Secret cannot get that line later. Nor can it have the line from the start, because users.enabled could not remove it.
+     Whoever sets one of the three options arranges the login without the chart. */}}
+{{- define "godwit.needsGuestNetworks" -}}
+{{- $values := .Values -}}
+{{- $given := dict -}}
+{{- include "godwit.flatten" (list $given "" $values.options) -}}
+{{- $refusesClear := and (include "godwit.isGiven" (list $values "data.clear")) (ne (get $given "data.clear") "allow") -}}
+{{- $hasOwnLogin := or $refusesClear (include "godwit.isGiven" (list $values "users.file")) (include "godwit.isGiven" (list $values "tcp.password_file")) -}}
+{{- if and $values.metrics.enabled (not (or $values.users.enabled $values.existingSecret $hasOwnLogin)) -}}
+  {{- $secret := lookup "v1" "Secret" .Release.Namespace (include "godwit.name" .) -}}
+  {{- $lacksLine := not (dig "data" "users" "" $secret | b64dec | include "godwit.hasAnonymous") -}}
+  {{- if or (not (include "godwit.readsCluster" .)) (and $secret.immutable $lacksLine) }}yes{{ end -}}
 {{- end -}}
 {{- end -}}
 
@@ -108,11 +122,12 @@
     {{- fail "Kubernetes lets no upgrade change persistence: follow \"More memory\" in docs/operations.md" -}}
   {{- end -}}
 
+  {{- /* Running pods may admit clients without a login although their users have no line for them. */ -}}
   {{- $pod := toJson .spec.template -}}
-  {{- $users := lookup "v1" "Secret" $.Release.Namespace (include "godwit.secret" $) | dig "data" "users" "" | b64dec -}}
-  {{- $hadGuests := and (contains "--set=users.guests=on" $pod) (contains (include "godwit.guestsLine" $) $users) -}}
-  {{- if and (not $values.users.enabled) (eq (include "godwit.ownUsers" $) "closed") (or $hadGuests (not (contains "--set=users.file=" $pod))) -}}
-    {{- fail (printf "metrics.enabled would lock out all clients without a login: add the line `all write none *` to the key `users` of the Secret %s, or set users.enabled=true" $values.existingSecret) -}}
+  {{- $hadGuests := regexMatch `(?i)users[._](guests|guest_networks)\b` $pod -}}
+  {{- $keepsGuests := include "godwit.isGiven" (list $values "users.guest_networks") -}}
+  {{- if and (not (or $values.users.enabled $keepsGuests)) (eq (include "godwit.ownUsers" $) "closed") (or $hadGuests (not (contains "--set=users.file=" $pod))) -}}
+    {{- fail (printf "metrics.enabled would lock out all clients without a login: if there are such clients, add the line `all write none *` to the key `users` of the Secret %s, and otherwise set users.enabled=true" $values.existingSecret) -}}
   {{- end -}}
 {{- else -}}
   {{- if and .Release.IsUpgrade (not $values.replicas) (lookup "v1" "Service" .Release.Namespace (printf "%s-peers" $name)) -}}

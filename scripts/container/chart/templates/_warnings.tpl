@@ -41,9 +41,6 @@ WARNING: One of two pods is no majority, so a crash of either stops both. Set re
   {{- if or (not .Values.existingSecret) (and .Values.tls.enabled (not .Values.tls.existingSecret)) }}
 WARNING: Kubernetes will refuse the Secrets of each later rendering, so users and certificates cannot change. Set existingSecret, and with TLS also tls.existingSecret.
   {{- end }}
-  {{- if and .Values.metrics.enabled (not (or .Values.existingSecret .Values.users.enabled (include "godwit.hasGuests" .))) }}
-WARNING: If metrics were off in the first rendering, all clients have to log in now. Set options.users.guests to on then.
-  {{- end }}
   {{- if not (or .Values.users.enabled (include "godwit.isGiven" (list .Values "resp.scripts"))) }}
 WARNING: Clients may run no scripts, so they cannot release locks. Set options.resp.scripts to on, or to auto if they need none.
   {{- end }}
@@ -65,12 +62,10 @@ WARNING: service.loadBalancerSourceRanges keeps nobody out. Set users.enabled=tr
   {{- if and (eq $scripts "on") (not (include "godwit.namesItsClients" .)) }}
 WARNING: Everybody who reaches a pod may run scripts in it. Set users.enabled=true, or let networkPolicy admit only their namespaces.
   {{- end }}
-  {{- if and (eq $ownUsers "unknown") (include "godwit.hasGuests" .) }}
-WARNING: Clients need no login if `godwitctl secure init` has made the key `users` of existingSecret. Any other file demands one, unless it has the line `all write none *`.
-  {{- else if eq $ownUsers "unknown" }}
+  {{- if eq $ownUsers "unknown" }}
 WARNING: With metrics, all clients have to log in, unless the key `users` of existingSecret has the line `all write none *`.
   {{- else if eq $ownUsers "closed" }}
-WARNING: The key `users` of existingSecret demands a login, but the data port does not. Set users.enabled=true, or add the line `all write none *`.
+WARNING: The key `users` of existingSecret demands a login. Set users.enabled=true, or add the line `all write none *`.
   {{- end }}
 {{- end }}
 {{- if and (.Values.clusterClients).enabled (not (.Values.clusterClients).host) (ne .Values.service.type "ClusterIP") }}

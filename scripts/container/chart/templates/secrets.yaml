@@ -21,9 +21,15 @@ data:
 {{- if or .Values.metrics.enabled $isBlind (and $running.immutable (hasKey $old "prometheus.secret")) }}
 {{- $_ := set $accounts "prometheus" (dict "right" "read" "keys" list) }}
 {{- end }}
-{{- $lines := ternary list (list "all write none *") .Values.users.enabled }}
-{{- if or (not (include "godwit.hasUsersFile" .)) (get $old "users" | b64dec | contains (include "godwit.guestsLine" .) | and $running.immutable) }}
-{{- $lines = list (include "godwit.guestsLine" .) }}
+{{- $lines := ternary (list "all write none *") list (and .Values.metrics.enabled (not .Values.users.enabled)) }}
+{{- /* Kubernetes refuses any change of an immutable Secret, so that keeps its lines without a secret. */}}
+{{- if $running.immutable }}
+{{- $oldUsers := get $old "users" | b64dec }}
+{{- if and .Values.users.enabled (include "godwit.hasAnonymous" $oldUsers) }}
+{{- fail (printf "the immutable Secret %s admits clients without a login: copy it without the line `all write none *`, and set existingSecret" $name) }}
+{{- end }}
+{{- $lines = list }}
+{{- range splitList "\n" $oldUsers | compact }}{{ if not (contains " sha256:" .) }}{{ $lines = append $lines . }}{{ end }}{{ end }}
 {{- end }}
 apiVersion: v1
 kind: Secret

@@ -227,29 +227,19 @@ static void a_tap_gets_an_address_for_the_host(void)
 	free(f.errors);
 }
 
-static const char *doubt_of(const struct options *options)
-{
-	for (size_t i = 0; i < OPTION_COUNT_MAX; i++) {
-		if (options->doubts[i])
-			return options->doubts[i];
-	}
-	return "";
-}
-
 static void a_cache_evicts_unless_told_otherwise(void)
 {
 	struct fixture f;
 
 	PARSE(&f, "--set", "storage.mode=cache");
 	CU_ASSERT_EQUAL(f.options.storage_mode, OPTION_MODE_CACHE);
-	CU_ASSERT_EQUAL(f.options.storage_eviction, EVICTION_ON);
+	CU_ASSERT_EQUAL(f.options.storage_eviction, OPTION_EVICTION_ON);
 	CU_ASSERT_STRING_EQUAL(f.options.storage_snapshot, "");
 	free(f.errors);
 	PARSE(&f, "--set", "storage.eviction=none", "--set", "storage.snapshot=/s", "--set",
 	      "storage.mode=cache");
-	CU_ASSERT_EQUAL(f.options.storage_eviction, EVICTION_NONE);
+	CU_ASSERT_EQUAL(f.options.storage_eviction, OPTION_EVICTION_NEVER);
 	CU_ASSERT_STRING_EQUAL(f.options.storage_snapshot, "/s");
-	CU_ASSERT_STRING_EQUAL(doubt_of(&f.options), "");
 	free(f.errors);
 }
 
@@ -258,7 +248,6 @@ static void saves_to(struct fixture *f, const char *path)
 {
 	CU_ASSERT_EQUAL(f->result, 0);
 	CU_ASSERT_STRING_EQUAL(f->options.storage_snapshot, path);
-	CU_ASSERT_STRING_EQUAL(doubt_of(&f->options), "");
 	free(f->errors);
 }
 
@@ -314,7 +303,7 @@ static void only_a_store_with_items_or_votes_saves_by_default(void)
 	PARSE(&f, MEMBER, "--set", "cluster.weight=0", "--set", "cluster.votes=off");
 	saves_to(&f, "");
 	PARSE(&f, "--config", "scripts/service/godwitd.yaml", "--set", "storage.mode=cache");
-	CU_ASSERT_EQUAL(f.options.storage_eviction, EVICTION_ON);
+	CU_ASSERT_EQUAL(f.options.storage_eviction, OPTION_EVICTION_ON);
 	saves_to(&f, "/var/lib/godwit/snapshot");
 	unsetenv("STATE_DIRECTORY");
 }
@@ -673,7 +662,6 @@ static void auto_is_the_address_of_the_default_route(void)
 			DEFAULT_ROUTE("eth0", "100"),
 		WORDS("data.address=auto", "node.name=auto", "cluster.listen=*:7800",
 		      "cluster.insecure_bus=on"));
-	CU_ASSERT_STRING_EQUAL(doubt_of(&f.options), "");
 	PRINTS(&f, "address: 192.168.1.5/24", "kind: socket", "name: pod-0",
 	       "advertise: 192.168.1.5:7800");
 	resolve(&f, 3, "", WORDS("data.address=auto"));
@@ -826,7 +814,6 @@ static void listeners_and_networks_take_ipv6(void)
 	resolve(&f, 1, "",
 		WORDS("memcached.listen=::1,[fd00::1],[fd00::2]:1", "resp.listen=::1",
 		      "tcp.allow=fd00::/100,fd01::1,10.0.0.0/8", "admin.listen=[::1]:80"));
-	CU_ASSERT_STRING_EQUAL(doubt_of(&f.options), "");
 	PRINTS(&f, "listen: '[::1]:11211,[fd00::1]:11211,[fd00::2]:1'", "listen: '[::1]:6379'",
 	       "listen: '[::1]:80'", "allow: 'fd00::/100,fd01::1/128,10.0.0.0/8'");
 	resolve(&f, 1, "", WORDS("admin.listen=[::]:80"));

@@ -9,10 +9,6 @@
 
 #include "tests/unit/unit.h"
 
-static struct world world;
-static struct log warnings = { NULL, LOG_LEVEL_WARNING, &world };
-static char warned[512]; /* of the last file */
-
 static struct users *users;
 
 static bool gets_in(const char *login)
@@ -29,13 +25,9 @@ static bool read_text(const char *text, char error[512])
 
 	CU_ASSERT_FATAL(fd >= 0 && write(fd, text, strlen(text)) == (ssize_t)strlen(text));
 	close(fd);
-	world_os_init(&world);
-	warned[0] = '\0';
-	warnings.stream = fmemopen(warned, sizeof(warned), "w");
 	users_destroy(users);
 	users = users_create();
-	result = memcached_users_read(users, path, 1000, &warnings, error, 512);
-	fclose(warnings.stream);
+	result = memcached_users_read(users, path, 1000, error, 512);
 	unlink(path);
 	return result == 0;
 }
@@ -52,7 +44,7 @@ static void reads_names_and_passwords(void)
 		  gets_in("ann gr\u00fc\u00df"));
 }
 
-static void warns_of_lines_that_were_meant_otherwise(void)
+static void refuses_lines_that_were_meant_otherwise(void)
 {
 	static const char *const rows[][2] = {
 		{ "shop: secret\n", "a blank" },
@@ -65,17 +57,11 @@ static void warns_of_lines_that_were_meant_otherwise(void)
 	char error[512];
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		char login[64];
-
-		CU_ASSERT(read_text(rows[i][0], error));
-		snprintf(login, sizeof(login), "%.*s", (int)strlen(rows[i][0]) - 1, rows[i][0]);
-		*strchr(login, ':') = ' ';
-		CU_ASSERT(gets_in(login));
-		CU_ASSERT(strstr(warned, rows[i][1]) && strstr(warned, ":1\""));
-		CU_ASSERT_PTR_NULL(strstr(warned, "secret"));
+		CU_ASSERT_FALSE(read_text(rows[i][0], error));
+		CU_ASSERT(strstr(error, rows[i][1]) && strstr(error, ":1: "));
+		CU_ASSERT_PTR_NULL(strstr(error, "secret"));
 	}
 	CU_ASSERT(read_text("shop:two words#$\nann:$\n", error));
-	CU_ASSERT_STRING_EQUAL(warned, "");
 }
 
 static void says_what_is_wrong(void)
@@ -95,7 +81,7 @@ static void says_what_is_wrong(void)
 	CU_ASSERT_FALSE(read_text("", error));
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "expected a line NAME:PASSWORD"));
 	CU_ASSERT_NOT_EQUAL(
-		memcached_users_read(users, "/nonexistent", 1000, &warnings, error, 512), 0);
+		memcached_users_read(users, "/nonexistent", 1000, error, 512), 0);
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "cannot read /nonexistent"));
 }
 
@@ -103,7 +89,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(reads_names_and_passwords),
-		UNIT_TEST(warns_of_lines_that_were_meant_otherwise),
+		UNIT_TEST(refuses_lines_that_were_meant_otherwise),
 		UNIT_TEST(says_what_is_wrong),
 		{ NULL, NULL },
 	};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Values that keep their meaning, with a warning or without. */
+/* The node refuses values that were probably meant otherwise, and says what to write. */
 #include "controlplane/config/options.h"
 #include "tests/unit/unit.h"
 
@@ -13,73 +13,73 @@ static char *load(const char *text, struct options *options, int expected)
 {
 	int fd = memfd_create("options", MFD_CLOEXEC);
 	char path[32], *said = NULL;
-	struct world world;
 	size_t size;
-	const struct log log = { open_memstream(&said, &size), LOG_LEVEL_WARNING, &world };
+	FILE *errors = open_memstream(&said, &size);
 
 	CU_ASSERT_FATAL(fd >= 0 && write(fd, text, strlen(text)) == (ssize_t)strlen(text));
 	snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	world_os_init(&world);
 	options_init(options);
-	CU_ASSERT_EQUAL(options_load(options, path, log.stream) == 0, expected == 0);
-	options_warn(options, &log);
-	fclose(log.stream);
+	CU_ASSERT_EQUAL(options_load(options, path, errors) == 0, expected == 0);
+	fclose(errors);
 	close(fd);
 	return said;
 }
 
-static void a_doubtful_value_keeps_its_meaning_and_gets_a_warning(void)
+static void a_doubtful_value_is_an_error(void)
 {
-	static const char *const rows[][3] = {
-		{ "data.allow: []", "every host is allowed", "key=data.allow value=\"none\"" },
-		{ "data:\n  allow:\n  # - 10.0.0.1\n", "every host is allowed", ":2\"" },
-		{ "tcp.allow: no", "every host is allowed", "value=\"none\"" },
-		{ "data.allow: [10.0.0.1, 10.1.2.3/8]", "its whole network", "10.1.2.3/8" },
-		{ "data.allow: 0.0.0.0", "no host", "0.0.0.0/32" },
-		{ "users.guest_networks: '::/0'", "every host may write",
-		  "key=users.guest_networks" },
-		{ "storage.snapshot: on", "no switch", "value=\"on\"" },
-		{ "storage.snapshot: 'True'", "no switch", "value=\"True\"" },
-		{ "storage.snapshot: 300", "no switch", "value=\"300\"" },
-		{ "storage.snapshot: ~/items", "does not replace", "value=\"~/items\"" },
-		{ "storage.snapshot: ${STATE}/items", "does not replace", "${STATE}" },
-		{ "storage.snapshot: [/a, /b]", "a list", "value=\"/a,/b\"" },
-		{ "storage.snapshot: \"/a\\0b\"", "it ends at", "value=\"/a\"" },
-		{ "cluster.zone: null", "taken as a name", "value=\"null\"" },
-		{ "cluster.zone: None", "taken as a name", "value=\"None\"" },
-		{ "cluster.zone: 'east '", "the blank", "value=\"east \"" },
-		{ "cluster.name: '\"shop\"'", "quotation marks", "shop" },
-		{ "cluster.name: !env NAME", "ignores tags", "value=\"NAME\"" },
-		{ "node.name: auto", "taken as a name", "value=\"auto\"" },
-		{ "tcp.connections: 10.000", "decimal point", "value=\"10\"" },
-		{ "cluster.handover_ms: 60.000", "decimal point", "value=\"60\"" },
-		{ "storage.memory: 1.500G", "decimal point", "value=\"1536M\"" },
-		{ "cluster.weight: 010", "octal", "value=\"10\"" },
-		{ "storage.snapshot: 5 minutes", "no switch", "value=\"5 minutes\"" },
-		{ "storage.snapshot: 5m", "no switch", "value=\"5m\"" },
-		{ "storage.snapshot: !!binary L2E=", "ignores tags", "value=\"L2E=\"" },
-		{ "storage.snapshot: /a\n  memory 2G", "line below", "value=\"/a memory 2G\"" },
-		{ "migration.rate: 100Mb", "not bits", "value=\"100M\"" },
+	static const char *const rows[][2] = {
+		{ "data.allow: []", ":1: data.allow: the list is empty" },
+		{ "data:\n  allow:\n  # - 10.0.0.1\n", ":2: data.allow: the list is empty" },
+		{ "tcp.allow: no", "the list is empty" },
+		{ "tcp.allow: null", "the list is empty" },
+		{ "tcp.allow: ''", "the list is empty" },
+		{ "data.allow: [10.0.0.1, 10.1.2.3/8]", "its whole network" },
+		{ "data.allow: 0.0.0.0", "no host" },
+		{ "users.guest_networks: '::'", "no host" },
+		{ "users.guest_networks: private", "expected up to" },
+		{ "storage.snapshot: on", "no switch" },
+		{ "storage.snapshot: 'True'", "no switch" },
+		{ "storage.snapshot: 300", "no switch" },
+		{ "storage.snapshot: ~/items", "does not replace" },
+		{ "storage.snapshot: ${STATE}/items", "does not replace" },
+		{ "storage.snapshot: [/a, /b]", "not a list" },
+		{ "storage.snapshot: \"/a\\0b\"", "would end at" },
+		{ "cluster.zone: null", "would be the name" },
+		{ "cluster.zone: None", "would be the name" },
+		{ "cluster.zone: auto", "would be the name" },
+		{ "cluster.zone: 'east '", "a blank" },
+		{ "cluster.name: '\"shop\"'", "quotation marks" },
+		{ "cluster.name: !env NAME", "no tags" },
+		{ "tcp.connections: 10.000", "decimal point" },
+		{ "cluster.handover_ms: 60.000", "decimal point" },
+		{ "storage.memory: 1.500G", "decimal point" },
+		{ "cluster.weight: 010", "octal" },
+		{ "storage.snapshot: 5 minutes", "no switch" },
+		{ "storage.snapshot: 5m", "no switch" },
+		{ "storage.snapshot: !!binary L2E=", "no tags" },
+		{ "storage.snapshot: /a\n  memory 2G", "line below" },
+		{ "migration.rate: 100Mb", "not bits" },
+		{ "users.guests: on", "first add the line `all write none *`" },
+		{ "users:\n  guests_comment: ignored", ":2: users.guests_comment: unknown key; remove it" },
 	};
 	struct options options;
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		char *said = load(rows[i][0], &options, 0);
-		bool is_right = strstr(said, rows[i][1]) && strstr(said, rows[i][2]);
+		char *said = load(rows[i][0], &options, -1);
 
-		if (!is_right)
+		if (!strstr(said, rows[i][1]))
 			fprintf(stderr, "%s: %s\n", rows[i][0], said);
-		CU_ASSERT(is_right);
+		CU_ASSERT_PTR_NOT_NULL(strstr(said, rows[i][1]));
 		free(said);
 	}
 }
 
-static void clear_values_get_none_and_neither_does_what_is_printed_of_them(void)
+static void clear_values_are_accepted_and_so_is_what_is_printed_of_them(void)
 {
 	struct options options;
 	char *said =
-		load("users.guest_networks: []\n"
-		     "data.allow: none\ntcp.allow: [10.0.0.0/8, 10.1.2.3, 0.0.0.0/0]\n"
+		load("users.guest_networks: []\nnode.name: auto\n"
+		     "data.allow: none\ntcp.allow: [10.0.0.0/8, private, 10.1.2.3, 0.0.0.0/0]\n"
 		     "storage.snapshot: ./on\nadmin.token_file: null\ncluster.zone: 'none'\n"
 		     "cluster.join: []\ncluster.name: !!str 7\nstorage.memory: 1.5gb\n"
 		     "data.sessions: 1.000e+03\ncluster.weight: 007\ncluster.probe_ms: 0.500s\n",
@@ -92,6 +92,8 @@ static void clear_values_get_none_and_neither_does_what_is_printed_of_them(void)
 	free(said);
 	options_print(&options, out);
 	fclose(out);
+	CU_ASSERT_PTR_NOT_NULL(strstr(printed, "allow: none\n  clear: auto\n"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(printed, "'private,10.0.0.0/8,10.1.2.3/32,0.0.0.0/0'"));
 	said = load(printed, &options, 0);
 	CU_ASSERT_STRING_EQUAL(said, "");
 	free(said);
@@ -111,8 +113,8 @@ static void a_control_character_is_named_and_not_printed(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(a_doubtful_value_keeps_its_meaning_and_gets_a_warning),
-		UNIT_TEST(clear_values_get_none_and_neither_does_what_is_printed_of_them),
+		UNIT_TEST(a_doubtful_value_is_an_error),
+		UNIT_TEST(clear_values_are_accepted_and_so_is_what_is_printed_of_them),
 		UNIT_TEST(a_control_character_is_named_and_not_printed),
 		{ NULL, NULL },
 	};

@@ -131,7 +131,7 @@ static void every_type_is_read(void)
 	CU_ASSERT_EQUAL(f.options.port_memif_server, false);
 	CU_ASSERT_EQUAL(f.options.port_ring_size, 2048);
 	CU_ASSERT_EQUAL(f.options.storage_memory, 1536ull << 20);
-	CU_ASSERT_EQUAL(f.options.storage_eviction, EVICTION_ON);
+	CU_ASSERT_EQUAL(f.options.storage_eviction, OPTION_EVICTION_ON);
 	CU_ASSERT_EQUAL(f.options.storage_huge_pages, OPTION_SWITCH_OFF);
 	CU_ASSERT_EQUAL(f.options.admin_listen.port, 0);
 	CU_ASSERT_EQUAL(f.options.log_level, LOG_LEVEL_DEBUG);
@@ -148,7 +148,6 @@ static void sets_the_same(const char *pair, const char *same)
 	options_init(&b);
 	CU_ASSERT_EQUAL(options_set_pair(&a, pair, stdout), 0);
 	CU_ASSERT_EQUAL(options_set_pair(&b, same, stdout), 0);
-	memset(a.doubts, 0, sizeof(a.doubts)); /* a warning changes no meaning */
 	if (memcmp(&a, &b, sizeof(a)) != 0)
 		printf("%s is not %s\n", pair, same);
 	CU_ASSERT_EQUAL(memcmp(&a, &b, sizeof(a)), 0);
@@ -165,7 +164,7 @@ static void values_may_be_written_in_several_ways(void)
 		{ "storage.memory=1.5 GiB", "storage.memory=1536M" },
 		{ "storage.memory=4.294967296e+09", "storage.memory=4G" },
 		{ "storage.capacity=1e+06", "storage.capacity=1000000" },
-		{ "data.udp_port=07700", "data.udp_port=7700" },
+		{ "data.workers=02", "data.workers=2" },
 		{ "data.workers=2.0", "data.workers=2" },
 		{ "cluster.bootstrap=true", "cluster.bootstrap=on" },
 		{ "cluster.bootstrap=Yes", "cluster.bootstrap=on" },
@@ -650,21 +649,26 @@ static void guests_need_all_other_clients_to_log_in(void)
 {
 	struct fixture f;
 
-	fixture_load(&f, "users.guest_networks: [10.1.0.0/16, 'fd00::/64']\nusers.file: /u\n"
-			 "data.clear: refuse\n");
+	fixture_load(&f, "users.guest_networks: [10.1.0.0/16, 'fd00::/64']\nusers.file: /u\n");
 	CU_ASSERT_STRING_EQUAL(f.errors, "");
 	CU_ASSERT_EQUAL(f.options.users_guest_networks.count, 2);
 	fixture_fini(&f);
 	refused("users.guest_networks: 10.1.0.0/16\ndata.clear: refuse\n",
 		"f:1: users.guest_networks: expected users.file as well, or the clients of all "
 		"other networks would need no login either\n");
-	refused("users.guest_networks: 10.1.0.0/16\nusers.file: /u\n",
-		"f:1: users.guest_networks: expected data.clear: refuse as well, or the data port "
-		"would serve all other networks without a login too\n");
-	refused("users.guest_networks: 10.1.0.0/16\nusers.file: /u\ndata.clear: refuse\n"
-		"users.guests: on\n",
-		"f:1: users.guest_networks: expected either this or users.guests, which is for "
-		"guests from every network: set that to off\n");
+	refused("users.guest_networks: 10.1.0.0/16\nusers.file: /u\ndata.clear: allow\n",
+		"f:1: users.guest_networks: expected either this or data.clear: allow, which is "
+		"for the clients of all other networks too\n");
+}
+
+static void a_file_cannot_say_two_things_at_once(void)
+{
+	refused("admin.anonymous: allow\nusers.file: /u\n",
+		"f:1: admin.anonymous: expected auto: with admin.token_file or users.file, HTTP "
+		"always needs a login\n");
+	refused("storage.mode: cache\nstorage.eviction: none\n",
+		"f:2: storage.eviction: with none, this cache would refuse writes when it is full: "
+		"remove this line, or write never if you want that\n");
 }
 
 int main(void)
@@ -693,6 +697,7 @@ int main(void)
 		UNIT_TEST(the_command_line_sets_pairs),
 		UNIT_TEST(what_is_printed_reads_back_the_same),
 		UNIT_TEST(guests_need_all_other_clients_to_log_in),
+		UNIT_TEST(a_file_cannot_say_two_things_at_once),
 		UNIT_TEST(memcached_listens_where_it_is_safe),
 		{ NULL, NULL },
 	};

@@ -204,41 +204,6 @@ static void a_secret_is_old_if_its_name_has_a_later_one(void)
 	users_destroy(own);
 }
 
-/* Returns the right of clients without a login; -1: they have none. */
-static int right_with(enum option_guests guests, const char *text)
-{
-	struct users *own = users_create();
-	const struct user *guest;
-	int right;
-
-	CU_ASSERT_PTR_NULL(users_file_parse(own, text, strlen(text), &line));
-	users_file_add_guests(own, guests, text, strlen(text));
-	guest = users_find(own, &(struct user_proof){ .kind = USER_BY_NOTHING });
-	right = guest ? (int)guest->right : -1;
-	users_destroy(own);
-	return right;
-}
-
-static int right_of_guests(const char *text)
-{
-	return right_with(OPTION_GUESTS_BY_COMMENT, text);
-}
-
-static void the_comment_counts_only_where_the_option_says_so(void)
-{
-	CU_ASSERT_EQUAL(
-		right_with(OPTION_GUESTS_OFF, "ann admin certificate *\n" USERS_FILE_GUESTS), -1);
-	CU_ASSERT_EQUAL(right_with(OPTION_GUESTS_ALWAYS, "ann admin certificate *"), USER_WRITE);
-}
-
-static void guests_need_the_whole_line(void)
-{
-	CU_ASSERT_EQUAL(right_of_guests("ann admin certificate *\n# users.guests"), -1);
-	CU_ASSERT_EQUAL(right_of_guests("ann admin certificate *\n#" USERS_FILE_GUESTS), -1);
-	CU_ASSERT_EQUAL(right_of_guests("ann admin certificate *\n" USERS_FILE_GUESTS), USER_WRITE);
-	CU_ASSERT_EQUAL(right_of_guests(USERS_FILE_GUESTS "\nall read none *"), USER_READ);
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -250,8 +215,6 @@ int main(void)
 		UNIT_TEST(http_needs_a_secret),
 		UNIT_TEST(http_keeps_to_the_rights),
 		UNIT_TEST(a_secret_is_old_if_its_name_has_a_later_one),
-		UNIT_TEST(guests_need_the_whole_line),
-		UNIT_TEST(the_comment_counts_only_where_the_option_says_so),
 		{ NULL, NULL },
 	};
 

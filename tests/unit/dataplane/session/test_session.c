@@ -188,28 +188,6 @@ static void a_late_copy_of_an_old_hello_ends_nothing(void)
 	session_table_destroy(table);
 }
 
-static void only_hosts_of_allowed_networks_get_a_session(void)
-{
-	struct session_table *table = make(0, 0);
-	struct network_list allowed = { 0 };
-	struct session_answer answer;
-
-	network_list_add(&allowed, node_address_ipv4(IPV4, 0), 24);
-	network_list_add(&allowed, node_address_ipv4(0xc0a80105u, 0), 32);
-	session_allow(table, &allowed);
-	CU_ASSERT_EQUAL(greet(table, IPV4, PORT, NONCE, T0, &answer), SESSION_GRANTED);
-	CU_ASSERT_EQUAL(greet(table, IPV4 | 0xff, PORT, NONCE, T0, &answer), SESSION_GRANTED);
-	CU_ASSERT_EQUAL(greet(table, 0xc0a80105u, PORT, NONCE, T0, &answer), SESSION_GRANTED);
-	CU_ASSERT_EQUAL(hello(table, IPV4 + 0x100, PORT, NONCE, 0, T0, &answer),
-			SESSION_NOT_ALLOWED);
-	CU_ASSERT_EQUAL(hello(table, 0xc0a80104u, PORT, NONCE, 0, T0, &answer),
-			SESSION_NOT_ALLOWED);
-	CU_ASSERT_EQUAL(answer.challenge, 0);
-	network_list_add(&allowed, node_address_ipv4(0xffffffffu, 0), 0);
-	CU_ASSERT_EQUAL(greet(table, 0xc0a80104u, PORT, NONCE, T0, &answer), SESSION_GRANTED);
-	session_table_destroy(table);
-}
-
 static void an_ended_session_makes_room_at_once(void)
 {
 	struct session_table *table = make(2, 1);
@@ -633,7 +611,6 @@ int main(void)
 		UNIT_TEST(lost_grant_is_repeated),
 		UNIT_TEST(new_nonce_ends_the_old_session),
 		UNIT_TEST(a_late_copy_of_an_old_hello_ends_nothing),
-		UNIT_TEST(only_hosts_of_allowed_networks_get_a_session),
 		UNIT_TEST(an_ended_session_makes_room_at_once),
 		UNIT_TEST(stolen_session_is_refused),
 		UNIT_TEST(forged_session_ids_are_refused),

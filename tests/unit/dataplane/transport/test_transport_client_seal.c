@@ -2,6 +2,7 @@
 /* Sealed sessions at a node, for a client whose datagrams somebody records, changes, delays and replays. */
 #include "dataplane/transport/transport_client_seal.h"
 
+#include "dataplane/worker/request_control.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_cluster.h"
 #include "tests/unit/unit_login.h"
@@ -415,7 +416,7 @@ static void clear_clients_can_be_refused(void)
 	struct unit_client clear = { .ipv4 = 0x0a010165, .port = 40000 };
 
 	begin(B, "root");
-	cluster.nodes[A].shared->refuses_clear = true;
+	cluster.nodes[A].shared->gate.has_users = true;
 	CU_ASSERT_FALSE(unit_client_hello(&cluster.nodes[A], &clear, 0));
 	CU_ASSERT_EQUAL(session_count(cluster.nodes[A].cores[0]->sessions), 0);
 	CU_ASSERT_EQUAL(cluster.nodes[A].cores[0]->refusals[CORE_REFUSAL_CLEAR].count, 1);
@@ -431,12 +432,42 @@ static void only_guests_get_a_session_in_clear(void)
 
 	begin(B, "root");
 	shared = cluster.nodes[A].shared;
-	shared->refuses_clear = true;
-	network_list_add(&shared->guest_networks, node_address_ipv4(0x0b000000, 0), 8);
-	network_list_add(&shared->guest_networks, node_address_ipv4(0x0a010164, 0), 31);
+	shared->gate.has_users = true;
+	network_list_add(&shared->gate.guests, node_address_ipv4(0x0b000000, 0), 8);
+	network_list_add(&shared->gate.guests, node_address_ipv4(0x0a010164, 0), 31);
 	CU_ASSERT_FALSE(unit_client_hello(&cluster.nodes[A], &outside, 0));
 	CU_ASSERT_EQUAL(session_count(cluster.nodes[A].cores[0]->sessions), 0);
 	CU_ASSERT_TRUE(unit_client_hello(&cluster.nodes[A], &inside, 0));
+	CU_ASSERT_EQUAL(ask(WIRE_SET, "key", "sealed"), WIRE_OK);
+	finish();
+}
+
+/* Lets the workers of node A judge their sessions, and returns how many are in clear. */
+static uint32_t count_clear_after(const struct user *users, uint32_t count)
+{
+	uint32_t clear = 0;
+
+	unit_set_users(cluster.nodes[A].shared, cluster.nodes[A].period, users, count, OLD_KEY, 0);
+	for (uint32_t worker = 0; worker < WORKERS; worker++) {
+		request_follow_users(cluster.nodes[A].cores[worker]);
+		clear += session_clear_count(cluster.nodes[A].cores[worker]->sessions);
+	}
+	return clear;
+}
+
+static void a_session_in_clear_ends_with_the_line_that_admitted_it(void)
+{
+	const struct user users[] = { unit_user("root", USER_ADMIN, NULL),
+				      { .right = USER_WRITE, .has_all_keys = true } };
+	struct unit_client clear = { .ipv4 = 0x0a010165, .port = 40000 };
+
+	begin(A, "root");
+	cluster.nodes[A].shared->gate.has_users = true;
+	CU_ASSERT_EQUAL(count_clear_after(users, 2), 0);
+	CU_ASSERT_TRUE(unit_client_hello(&cluster.nodes[A], &clear, 0));
+	CU_ASSERT_EQUAL(count_clear_after(users, 2), 1);
+	CU_ASSERT_EQUAL(count_clear_after(users, 1), 0);
+	CU_ASSERT_FALSE(unit_client_hello(&cluster.nodes[A], &clear, 0));
 	CU_ASSERT_EQUAL(ask(WIRE_SET, "key", "sealed"), WIRE_OK);
 	finish();
 }
@@ -514,6 +545,7 @@ int main(void)
 		UNIT_TEST(handshakes_are_limited),
 		UNIT_TEST(clear_clients_can_be_refused),
 		UNIT_TEST(only_guests_get_a_session_in_clear),
+		UNIT_TEST(a_session_in_clear_ends_with_the_line_that_admitted_it),
 		UNIT_TEST(each_operation_needs_its_right_and_its_key),
 		UNIT_TEST(a_change_of_rights_changes_no_outcome),
 		UNIT_TEST(the_largest_datagrams_of_clear_sessions_fit),

@@ -124,12 +124,10 @@ static uint8_t greet(const uint8_t *from, uint64_t *challenge)
 
 static void a_challenge_proves_one_address(void)
 {
-	struct network_list allowed = { 0 };
 	uint64_t challenge = 0, stolen;
 
 	begin();
-	network_list_add(&allowed, node_address_of_ip(client_ip, 0), 64);
-	session_allow(node.cores[0]->sessions, &allowed);
+	network_list_add(&node.shared->gate.data_allow.networks, node_address_of_ip(client_ip, 0), 64);
 	CU_ASSERT_EQUAL(greet(far_twin_ip, &challenge), 0);
 	CU_ASSERT_EQUAL(greet(twin_ip, &challenge), WIRE_HELLO_CHALLENGE);
 	stolen = challenge;

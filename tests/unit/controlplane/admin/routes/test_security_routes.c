@@ -36,7 +36,7 @@ static void open_ports_are_named(void)
 	struct users *users = users_create();
 
 	CU_ASSERT(says(&facts,
-		       "port 10.0.0.1:7700 is open, in clear, to every host that reaches it"));
+		       "port 10.0.0.1:7700 is open, in clear, to every host of a private network"));
 	CU_ASSERT(says(&facts, "admin.listen 127.0.0.1:7780 is open, in clear, to every program"));
 	CU_ASSERT(says(&facts, "resp.tls_listen 10.0.0.1:6380 is open to"));
 	strcpy(options.users_file, "users");
@@ -44,13 +44,20 @@ static void open_ports_are_named(void)
 		(struct option_networks){ .count = 1,
 					  .items = { { node_address_ipv4(HOST, 0), 8 } } };
 	facts.users = users;
+	options.data_clear = GATE_ANONYMOUS_ALLOW;
 	CU_ASSERT(says(&facts, "7700 is open, in clear, to every host in data.allow"));
-	options.data_refuses_clear = true;
+	options.data_clear = GATE_ANONYMOUS_AUTO;
 	CU_ASSERT_FALSE(says(&facts, "7700"));
 	CU_ASSERT(says(&facts, "6379 carries secrets") && !says(&facts, "6380") &&
 		  !says(&facts, "7780"));
 	users_add(users, &(struct user){ .proof.kind = USER_BY_NOTHING });
-	CU_ASSERT(says(&facts, "6380 is open to every host that reaches it: remove the line"));
+	CU_ASSERT(says(&facts, "6380 is open to every host of a private network: remove the line"));
+	CU_ASSERT_FALSE(says(&facts, "7700"));
+	users->items[0].right = USER_WRITE;
+	users->items[0].has_all_keys = true;
+	CU_ASSERT(says(&facts, "every host in data.allow: remove the line"));
+	options.tcp_allow.scope = GATE_SCOPE_ALL;
+	CU_ASSERT(says(&facts, "6380 is open to every host that reaches it"));
 	users_destroy(users);
 }
 
@@ -59,9 +66,9 @@ static void ports_of_guests_are_named_with_their_option(void)
 	struct options options = {
 		.data_address = { .host = node_address_ipv4(HOST, 0), .prefix = 24 },
 		.data_udp_port = 7700,
-		.data_refuses_clear = true,
 		.users_file = "users",
-		.users_guest_networks = { 1, { { node_address_ipv4(0x0a000100, 0), 24 } } },
+		.users_guest_networks = { .count = 1,
+					  .items = { { node_address_ipv4(0x0a000100, 0), 24 } } },
 		.admin_tls_listen = node_address_ipv4(HOST, 7781),
 		.resp_listen = { .count = 2,
 				 .items = { { .endpoint = node_address_ipv4(HOST, 6379) },
