@@ -207,6 +207,14 @@ try_workers() {
 	echo "== runs with data.workers=$1" | cat - "$REPORT_WORK/runs" >>"$REPORT_WORK/details"
 }
 
+# Prints the value of data.allow that admits the generator's machine, whose address may be public. A list has at most 16 addresses.
+generator_addresses() {
+	{
+		echo private
+		at_client 'ip -o -4 address show scope global' 2>/dev/null | sed -n 's|.* inet \([0-9.]*\).*|\1|p' | head -n 16
+	} | paste -sd ,
+}
+
 # choose_port DEVICE: puts the port's options before those of --set.
 choose_port() {
 	local port=(--set data.port.device="$1")
@@ -221,6 +229,7 @@ choose_port() {
 		port+=(--set data.port.kind=af_xdp --set data.port.xdp=shared)
 	fi
 	[ -z "$REPORT_ADDRESS" ] || port+=(--set data.address="$REPORT_ADDRESS")
+	[ ${#REPORT_CLIENT[@]} = 0 ] || port+=(--set data.allow="$(generator_addresses)")
 	REPORT_SETTINGS=("${port[@]}" "${REPORT_SETTINGS[@]}")
 }
 
