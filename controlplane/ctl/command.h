@@ -33,19 +33,12 @@ enum ctl_origin {
 	CTL_BY_OPTION,
 };
 
-/* What a command is about to use an address for. The last two use the data port. */
-enum ctl_use {
-	CTL_USE_ADMIN,
-	CTL_USE_ITEM,
-	CTL_USE_ALL_ITEMS,
-};
-
 /* The options all commands share, where to print, and how to wait. Strings are borrowed from argv and the
  * environment.
  */
 struct ctl {
 	const struct command *command; /* the one that runs; dispatch() sets it */
-	const char *server;     /* data address of a node, "HOST[:PORT]": item commands */
+	const char *server;     /* data address of a node, "HOST[:PORT]"; NULL = not found yet */
 	const char *admin;      /* HTTP address of a node, "HOST:PORT": node and cluster commands */
 	const char *token_file; /* its first line is sent as the bearer token; NULL = none */
 	/* For HTTPS; NULL = none. An admin address without a scheme has HTTPS if one of these is set. */
@@ -57,22 +50,27 @@ struct ctl {
 	struct client_playground_node playground; /* has the default addresses while one runs */
 	char found_server[NODE_ADDRESS_TEXT_SIZE]; /* as the admin address has told */
 	char chosen_admin[280]; /* 'admin' points here once one address of a list is chosen */
-	bool may_find_playground; /* or another node of this host */
+	char derived_admin[1024]; /* the hosts of 'server', if the user has named only that */
+	bool may_find_playground;
+	bool is_server_checked; /* see addresses.h */
+	bool is_admin_checked;
 	enum ctl_origin server_origin;
 	enum ctl_origin admin_origin;
 	enum ctl_output output;
 	uint32_t timeout_ms;
 	uint32_t order_ms;  /* An order may take so much longer, unless --timeout is given. */
 	uint32_t watch_ms;  /* repeat the command after so long; 0 = once */
-	bool is_wide;       /* a table keeps its columns; new ones appear only with --wide */
+	bool is_wide;       /* tables get further columns, and remarks go to 'out' */
 	bool is_redirected; /* results go to a file or another program: exact bytes count */
 	/* Messages hide the logins of URLs among these words. It is NULL, or ends with NULL. */
 	char **words;
 	FILE *out;
 	FILE *err;
 	void (*pause)(struct ctl *ctl, uint32_t ms); /* sleeps; a test's own time passes at once */
-	/* Unless it is NULL, this may refuse the use of an address: see same_cluster.h. */
-	enum ctl_exit (*check_addresses)(struct ctl *ctl, enum ctl_use use);
+	/* Unless it is NULL, this runs before each request to 'admin', and may change or refuse that
+	 * address: see addresses.h. 'is_probe' is set for a request that needs no token.
+	 */
+	enum ctl_exit (*check_addresses)(struct ctl *ctl, bool is_probe);
 };
 
 /* Whether running a command again and again does harm. */
@@ -144,10 +142,10 @@ uint64_t command_steady_ms(void);
 /* Begins a line of progress, which overwrites the one before; false when nobody watches: print none. */
 bool command_begin_progress(struct ctl *ctl);
 
-static inline enum ctl_exit command_check_addresses(struct ctl *ctl, enum ctl_use use)
-{
-	return ctl->check_addresses ? ctl->check_addresses(ctl, use) : CTL_OK;
-}
+/* Returns where advice and other remarks on a result go. That is standard error, so that a script
+ * reads the result alone, or standard output with --wide. Call it anew after printing to ctl->out.
+ */
+FILE *command_remarks(struct ctl *ctl);
 
 /* Prints 'json' to ctl->out. CTL_OK, or CTL_ERROR after a line to ctl->err. */
 enum ctl_exit command_print_json(struct ctl *ctl, const json_t *json);

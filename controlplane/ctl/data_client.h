@@ -11,18 +11,12 @@
 /* Whether this host is in the network of the default address of a node with an interface. Such a node has no socket that would show it. */
 bool data_client_has_default_network(void);
 
-/* Returns whether the client has reached another node than that at ctl->admin, although both have the same data address. */
-bool data_client_has_namesake(const struct ctl *ctl, const struct godwit *client);
-
-/* Opens ctl->server. If that is a default where no node is, it becomes the data address of the node at ctl->admin.
+/* Opens ctl->server, after it has found or checked that address as addresses.h says.
  * With HTTPS and a secret or a certificate it logs in at ctl->admin, and seals.
  * 'no_wait': does not ask for a session yet. CTL_OK, or another code after a line to ctl->err. */
 enum ctl_exit data_client_open(struct ctl *ctl, bool no_wait, struct godwit **client);
 
-/* The same for a command on all items. If the user has named only an admin address, the data port must be of its node. */
-enum ctl_exit data_client_open_cluster(struct ctl *ctl, struct godwit **client);
-
-/* The same for one that fills the network. It waits longer before it repeats a datagram, and for large values as long as parts arrive. */
+/* The same for a command that fills the network. It waits longer before it repeats a datagram, and for large values as long as parts arrive. */
 enum ctl_exit data_client_open_bulk(struct ctl *ctl, struct godwit **client);
 
 /* Prints a line to ctl->err if a node of another cluster or a failed login may be the cause of 'status'. */

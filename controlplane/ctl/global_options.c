@@ -72,10 +72,11 @@ static bool apply_watch(struct ctl *ctl, const char *value)
 
 static const struct global_option options[] = {
 	{ "server", 's', "HOST[:PORT]",
-	  "data address of a node ($GODWIT_SERVER; usually found by --admin)",
+	  "data address of a node, or a list ($GODWIT_SERVER, or what the admin address tells)",
 	  .apply = apply_server },
 	{ "admin", 'a', "HOST:PORT",
-	  "admin address of a node, or a list (127.0.0.1:7780, $GODWIT_ADMIN)",
+	  "admin address of a node, or a list ($GODWIT_ADMIN, or that of the node at --server, or "
+	  "127.0.0.1:7780)",
 	  .apply = apply_admin },
 	{ "token-file", 0, "FILE", "the admin token, or a user's secret ($GODWIT_TOKEN_FILE)",
 	  TEXT(token_file), .may_be_empty = true },
@@ -93,7 +94,9 @@ static const struct global_option options[] = {
 	  .apply = apply_timeout,
 	  .accepted =
 		  "a time of more than 0 and at most " DURATION_MAX_TEXT ", such as 250ms or 2s" },
-	{ "wide", 0, NULL, "add the further columns of a table, if it has any", FLAG(is_wide) },
+	{ "wide", 0, NULL,
+	  "add the further columns of a table, and print advice to standard output",
+	  FLAG(is_wide) },
 	{ "watch", 'w', NULL, "repeat every second until interrupted", .apply = apply_watch },
 };
 #define OPTION_COUNT (sizeof(options) / sizeof(options[0]))
@@ -113,13 +116,9 @@ static enum ctl_origin origin_of(const char *variable)
 
 void global_options_init(struct ctl *ctl)
 {
-	const struct node_address localhost = node_address_localhost(0);
-
 	*ctl = (struct ctl){
-		.server = environment("GODWIT_SERVER", client_default_server()),
-		.admin = environment("GODWIT_ADMIN", node_address_is_ipv4(&localhost)
-							     ? "127.0.0.1:7780"
-							     : "[::1]:7780"),
+		.server = environment("GODWIT_SERVER", NULL),
+		.admin = environment("GODWIT_ADMIN", client_default_admin()),
 		.token_file = environment("GODWIT_TOKEN_FILE", NULL),
 		.ca_file = environment("GODWIT_CA_FILE", NULL),
 		.certificate_file = environment("GODWIT_CERT_FILE", NULL),

@@ -1,21 +1,59 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Chooses the address at which programs look for a node when the user names none. Any thread may
- * call it.
+/* Chooses the addresses of a node that the user has not named. Any thread may call these
+ * functions.
  */
 #ifndef DATAPLANE_CLIENT_CLIENT_DEFAULT_H
 #define DATAPLANE_CLIENT_CLIENT_DEFAULT_H
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "dataplane/wire/wire_format.h"
 #include "dataplane/wire/wire_node_address.h"
+#include "dataplane/wire/wire_text_value.h"
 
 #define CLIENT_SERVER_ON_INTERFACE "10.77.0.2:7700"
 #define CLIENT_SERVER_ON_SOCKETS "127.0.0.1:7700"
 #define CLIENT_SERVER_ON_IPV6 "[::1]:7700"
+
+/* These are the default port of admin.listen, and the port for HTTPS in the files of `init`. */
+constexpr uint16_t CLIENT_ADMIN_PORT = 7780;
+constexpr uint16_t CLIENT_ADMIN_PORT_OF_INIT = 7781;
+
+static inline const char *client_default_admin(void)
+{
+	const struct node_address localhost = node_address_localhost(0);
+
+	return node_address_is_ipv4(&localhost) ? "127.0.0.1:7780" : "[::1]:7780";
+}
+
+/* Writes the hosts of a list of data or admin addresses to 'text', each with 'port', as far as they
+ * fit. Returns false if an entry is malformed, or if none fits.
+ */
+[[nodiscard]] static inline bool client_hosts_at_port(const char *list, uint16_t port, char *text,
+						      size_t text_size)
+{
+	size_t size = 0;
+
+	for (struct text_list entries = { .rest = list, .is_loose = true };
+	     text_list_next(&entries);) {
+		const char *scheme_end = memmem(entries.entry, entries.size, "://", 3);
+		const char *begin = scheme_end ? scheme_end + 3 : entries.entry;
+		const char *end = begin + strcspn(begin, "/," TEXT_BLANKS);
+		char host[256], address[sizeof(host) + sizeof("[]:65535")];
+
+		if (!node_address_split(begin, end, host, sizeof(host), &(uint16_t){}))
+			return false;
+		node_address_join(host, port, address, sizeof(address));
+		if (size + strlen(address) + sizeof(",") <= text_size)
+			size += (size_t)sprintf(text + size, "%s%s", size ? "," : "", address);
+	}
+	return size > 0;
+}
 
 /* Returns the loopback address if its default UDP port is taken, as by a node on UDP sockets.
  * Otherwise returns the default address of a node with its own interface. It sends nothing.

@@ -15,6 +15,7 @@
 #include "dataplane/net/host/port_options.h"
 #include "storage/base/limits.h"
 
+#define BENCH_ADDRESS_LIST_SIZE 1024u
 #define BENCH_CPUS_MAX 1024u
 #define BENCH_EAL_ARGS_MAX 96
 
@@ -55,6 +56,7 @@ struct bench_options {
 	struct godwit_login login; /* without the secret; 'admin' NULL = no login */
 	const char *token_file;
 	struct client_playground_node playground; /* may have the text of login.admin */
+	char derived_admin[BENCH_ADDRESS_LIST_SIZE]; /* likewise */
 	/* what */
 	struct workload workload;
 	bool load;

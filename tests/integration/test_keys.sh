@@ -55,43 +55,6 @@ test_the_largest_value_is_imported_in_its_longest_escaping() {
 	node_stop a
 }
 
-# Two nodes that know nothing of each other. The defaults lead to the first.
-test_a_command_on_all_items_does_not_mix_up_two_clusters() {
-	local command
-	net_create a
-	socket_node 1 --set cluster.listen=none
-	socket_node 2 --set cluster.listen=none
-	ctl a set first 1 >/dev/null
-	ctl a --server 127.0.0.2 set second 2 >/dev/null
-	for command in flush import export; do
-		expect_equal "exit code of $command" "$(code_of ctl a --admin 127.0.0.2 $command </dev/null)" 2
-		expect_match "advice" "$(cat "$WORK/output")" 'name the data port with --server'
-	done
-	expect_equal "exit code with a variable" "$(GODWIT_ADMIN=127.0.0.2 code_of ctl a flush)" 2
-	for command in keys count largest export; do
-		expect_equal "exit code of $command" "$(code_of ctl a --server 127.0.0.2 $command)" 2
-		expect_match "reason" "$(cat "$WORK/output")" 'not of the same cluster'
-		expect_equal "exit code of $command with a variable" "$(GODWIT_SERVER=127.0.0.2 code_of ctl a $command)" 2
-	done
-	for command in flush import export; do
-		expect_equal "$command with a variable" "$(GODWIT_SERVER=127.0.0.2 code_of ctl a $command </dev/null)" 2
-		expect_equal "$command with two variables" "$(GODWIT_SERVER=127.0.0.2 GODWIT_ADMIN=127.0.0.1 code_of ctl a $command </dev/null)" 2
-		expect_equal "$command with two options" "$(code_of ctl a --server 127.0.0.2 --admin 127.0.0.1 $command </dev/null)" 2
-	done
-	expect_equal "delete" "$(code_of ctl a --admin 127.0.0.2 delete first)" 2
-	expect_equal "a list of both" "$(code_of ctl a -s 127.0.0.2,127.0.0.1 -a 127.0.0.2 flush)" 2
-	expect_equal "both behind a dead one" "$(code_of ctl a -s 127.0.0.9,127.0.0.1,127.0.0.2 delete first)" 2
-	expect_match "reason" "$(cat "$WORK/output")" 'list only nodes of one cluster'
-	expect_equal "one behind a dead one" "$(code_of ctl a -s 127.0.0.9,127.0.0.2,127.0.0.2:7700 set second 2)" 0
-	expect_equal "an order" "$(code_of ctl a --server 127.0.0.2 cluster accept-loss)" 2
-	expect_equal "one item with a variable" "$(GODWIT_SERVER=127.0.0.2 code_of ctl a set second 2)" 0
-	expect_equal "keys of the first" "$(ctl a --server 127.0.0.1 keys)" first
-	expect_equal "items of the second" "$(ctl a --server 127.0.0.2 --admin 127.0.0.2 export 2>/dev/null)" '{"key":"second","value":"2"}'
-	expect_equal "output of a flush" "$(ctl a --server 127.0.0.2 flush 2>"$WORK/output")" ""
-	expect_match "its cluster" "$(cat "$WORK/output")" 'all items of the cluster at 127.0.0.2'
-	expect_equal "flush without an admin port" "$(GODWIT_SERVER=127.0.0.2 GODWIT_ADMIN=127.0.0.9 code_of ctl a flush)" 0
-}
-
 # play_distant_node SED_SCRIPT: the tunnel leads to a node that has the same data address as a node here.
 play_distant_node() {
 	local route
@@ -120,11 +83,9 @@ test_the_admin_address_is_enough() {
 	expect_match "its error" "$(cat "$WORK/output")" '127.0.0.1:7791'
 
 	socket_node 1 --set cluster.listen=none
-	expect_equal "a node at the default address is still the one that is read" "$(code_of ctl a get k)" 1
-	expect_match "warning" "$(cat "$WORK/output")" 'not of the same cluster'
-	expect_equal "a write beside it" "$(code_of ctl a set k wrong)" 2
+	expect_equal "beside a node at the default address" "$(ctl a get k)" v
 	expect_equal "its own admin address" "$(code_of ctl a -a 127.0.0.1 flush)" 0
-	expect_equal "a dead admin address" "$(code_of ctl a -a 127.0.0.9 flush)" 2
+	expect_match "its cluster" "$(cat "$WORK/output")" 'all items of the cluster at 127.0.0.1'
 	play_distant_node s/127.0.0.2/127.0.0.1/g
 	expect_equal "a flush through a tunnel" "$(code_of ctl a -a 127.0.0.1:7790 flush)" 2
 	expect_equal "a write through a tunnel" "$(code_of ctl a -a 127.0.0.1:7790 set k wrong)" 2
@@ -141,8 +102,7 @@ missing_keys() {
 # The other program of `export | import` may be looking for a node at 127.0.0.1 at this very moment.
 test_a_program_that_looks_for_the_node_is_not_taken_for_one() {
 	net_create a
-	node_start a
-	expect_equal "the default node, beside a dead admin address" "$(GODWIT_ADMIN=127.0.0.9 code_of ctl a ping)" 0
+	node_start a --set admin.listen=none
 	in_net a env -u GODWIT_SERVER python3 -c 'import socket, subprocess, sys
 other = socket.socket(type=socket.SOCK_DGRAM)
 other.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)

@@ -332,23 +332,20 @@ test_a_node_without_the_usual_admin_port_keeps_its_commands() {
 	expect_equal "without options" "$(play get whose)" real
 }
 
-test_a_variable_from_before_the_playground_changes_no_cluster() {
-	local command variable
+test_a_variable_names_its_node_beside_a_playground() {
+	local variable
 	prepare
 	node_start a/real --set data.port.kind=socket --set data.address=127.0.5.1 --set admin.listen=127.0.5.1:7780
 	ctl a --server 127.0.5.1 set whose real >/dev/null
 	GODWIT_SERVER=127.0.5.1 start one --nodes 1
 	for variable in GODWIT_SERVER GODWIT_ADMIN; do
 		export "$variable=127.0.5.1"
-		for command in flush "delete whose" "set whose play" "cluster leave"; do
-			# shellcheck disable=SC2086 # its words
-			expect_equal "$command with $variable" "$(code_of play $command)" 2
-		done
-		expect_equal "nodes" "$(code_of play nodes)" 0
-		expect_match "warning" "$(cat "$WORK/output")" "warning: .*$variable"
+		expect_equal "the item by $variable" "$(play get whose)" real
+		expect_match "the node by $variable" "$(play status)" '127.0.5.1 UDP'
+		expect_equal "a change of the playground with $variable" "$(code_of play playground kill a)" 3
 		unset "$variable"
 	done
-	expect_equal "the real item" "$(play --server 127.0.5.1 get whose)" real
+	expect_equal "the item in the playground" "$(code_of play get whose)" 1
 }
 
 # callers: connections that wait for the playground to accept them.

@@ -87,10 +87,10 @@ test_godwitctl_has_its_users_rights() {
 	expect_equal "sessions in clear" "$(counter a hellos_clear)" 0
 	echo wrong >"$FILES/wrong.secret"
 	expect_equal "a wrong secret" "$(code_of as wrong get shop:1)" 5
-	expect_match "message" "$(cat "$WORK/output")" 'no ticket from 127.0.0.1:7781: it answered 401'
-	expect_equal "an unknown authority" "$(code_of ctl a -a https://127.0.0.1:7781 get shop:1)" 5
+	expect_match "message" "$(cat "$WORK/output")" '127.0.0.1:7781 answered 401'
+	expect_equal "an unknown authority" "$(code_of ctl a -a https://127.0.0.1:7781 get shop:1)" 3
 	expect_match "message" "$(cat "$WORK/output")" 'issuer'
-	expect_equal "another name" "$(code_of ctl a -a localhost:7781 --ca-file "$FILES/ca.pem" get shop:1)" 5
+	expect_equal "another name" "$(code_of ctl a -a localhost:7781 --ca-file "$FILES/ca.pem" get shop:1)" 3
 	expect_match "message" "$(cat "$WORK/output")" 'mismatch'
 
 	expect_match "a ticket" "$(post https://127.0.0.1:7781)" '"lifetime_s": 3600,.*"ticket": "[0-9a-f]{202}"'

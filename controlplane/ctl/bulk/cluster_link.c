@@ -2,8 +2,6 @@
 /* The admin address comes first, because it tells whether the user may read all keys. */
 #include "controlplane/ctl/bulk/cluster_link.h"
 
-#include "controlplane/ctl/bulk/key_listing.h"
-
 enum ctl_exit cluster_link_open(struct cluster_link *link, struct ctl *ctl)
 {
 	enum ctl_exit code = loss_watch_open(&link->watch, ctl);
@@ -13,7 +11,7 @@ enum ctl_exit cluster_link_open(struct cluster_link *link, struct ctl *ctl)
 		return code;
 	link->transfer->patience_ms = ADMIN_RETRY_MS;
 	link->transfer->retry = &link->watch.retry;
-	return key_listing_check_client(ctl, link->transfer->client, link->watch.nodes);
+	return CTL_OK;
 }
 
 void cluster_link_close(struct cluster_link *link)

@@ -9,70 +9,14 @@
 #include <sys/param.h>
 
 #include "controlplane/ctl/admin_client.h"
-#include "controlplane/ctl/data_client.h"
 #include "controlplane/ctl/text/json_path.h"
+#include "dataplane/client/godwit.h"
 
 #define PATH_SIZE 1024u
 /* For a partition that nobody serves. A failover takes less. */
 #define WAIT_MS_MAX 30000u
 /* After so long another member is asked, because this one may be cut off. */
 #define TURN_MS 2000u
-
-static bool has_data_address(const json_t *nodes, const char *address)
-{
-	for (size_t i = 0; i < json_array_size(nodes); i++) {
-		if (strcmp(json_text_at(json_array_get(nodes, i), "data"), address) == 0)
-			return true;
-	}
-	return false;
-}
-
-/* Whether one of 'nodes' is in the client's map, or has sent it. The map of a node that waits for
- * a majority may be empty.
- */
-static bool share_a_node(const struct godwit *client, const json_t *nodes)
-{
-	char known[GODWIT_ADDRESS_SIZE_MAX];
-
-	for (uint32_t index = 0; godwit_address(client, index, known, sizeof(known)) == GODWIT_OK;
-	     index++) {
-		if (has_data_address(nodes, known))
-			return true;
-	}
-	return godwit_address(client, GODWIT_MAP_SENDER, known, sizeof(known)) == GODWIT_OK &&
-	       has_data_address(nodes, known);
-}
-
-enum ctl_exit key_listing_check_client(struct ctl *ctl, const struct godwit *client,
-				       const json_t *nodes)
-{
-	if (share_a_node(client, json_object_get(nodes, "nodes")))
-		return CTL_OK;
-	return command_fail(ctl, CTL_USAGE,
-			    "the data port %s and the admin address %s are not of the same "
-			    "cluster: give both --server and --admin",
-			    ctl->server, ctl->admin);
-}
-
-enum ctl_exit key_listing_check_addresses(struct ctl *ctl)
-{
-	struct godwit *client;
-	json_t *reply = NULL;
-	enum ctl_exit code;
-
-	if (ctl->admin_origin == CTL_BY_OPTION)
-		return CTL_OK;
-	ctl->check_addresses = NULL; /* The check here is stricter: both addresses must answer. */
-	code = data_client_open(ctl, false, &client);
-	if (code != CTL_OK)
-		return code;
-	code = admin_get(ctl, "/v1/nodes", &reply);
-	if (code == CTL_OK)
-		code = key_listing_check_client(ctl, client, reply);
-	json_decref(reply);
-	godwit_close(client);
-	return code;
-}
 
 enum ctl_exit key_listing_open(struct key_listing *listing, struct ctl *ctl, int argc, char **argv,
 			       enum key_listing_form form)
@@ -83,9 +27,7 @@ enum ctl_exit key_listing_open(struct key_listing *listing, struct ctl *ctl, int
 	if (argc == 2 && strlen(argv[1]) > GODWIT_KEY_SIZE_MAX)
 		return command_usage(ctl, "a key has at most %d bytes", GODWIT_KEY_SIZE_MAX);
 	listing->prefix = evhttp_uriencode(argc == 2 ? argv[1] : "", -1, 0);
-	if (!listing->prefix)
-		return command_fail(ctl, CTL_ERROR, "out of memory");
-	return ctl->server_origin > ctl->admin_origin ? key_listing_check_addresses(ctl) : CTL_OK;
+	return listing->prefix ? CTL_OK : command_fail(ctl, CTL_ERROR, "out of memory");
 }
 
 enum ctl_exit key_listing_open_all(struct key_listing *listing, struct admin_retry *retry)

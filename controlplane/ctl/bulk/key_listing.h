@@ -44,12 +44,4 @@ void key_listing_start_at(struct key_listing *listing, uint32_t partition);
 /* Gets the next page; false at the end, or after a failure, which 'code' tells. */
 bool key_listing_next(struct key_listing *listing, enum ctl_exit *code);
 
-/* Unless the user has given the admin address, it may be of another cluster than the data port: CTL_USAGE then. */
-enum ctl_exit key_listing_check_addresses(struct ctl *ctl);
-
-/* The same for an open client, wherever the addresses come from. 'nodes' is the answer to GET /v1/nodes. */
-struct godwit;
-enum ctl_exit key_listing_check_client(struct ctl *ctl, const struct godwit *client,
-				       const json_t *nodes);
-
 #endif

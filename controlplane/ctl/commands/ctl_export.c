@@ -264,10 +264,8 @@ enum ctl_exit export_run(struct transfer *transfer, struct key_listing *listing,
 
 static enum ctl_exit export_listing(struct ctl *ctl, struct key_listing *listing)
 {
-	/* Values come from the data port, so this is needed also without --server. */
-	enum ctl_exit code =
-		ctl->server_origin <= ctl->admin_origin ? key_listing_check_addresses(ctl) : CTL_OK;
-	struct transfer *transfer = code == CTL_OK ? transfer_open(ctl, &code) : NULL;
+	enum ctl_exit code;
+	struct transfer *transfer = transfer_open(ctl, &code);
 	struct export_job job = { .out = ctl->out };
 
 	if (!transfer)

@@ -167,9 +167,6 @@ static enum ctl_exit execute(struct ctl *ctl, const struct godwit_operation *ope
 	}
 	code = item_view_result(ctl, operation, &result, arguments->is_raw);
 	data_client_explain(ctl, client, result.status);
-	/* Scripts delete single keys all the time, so only a person at a terminal is told. */
-	if (code == CTL_OK && operation->opcode == GODWIT_OP_DELETE && isatty(fileno(ctl->out)))
-		command_fail(ctl, code, "the key was in the cluster at %s", ctl->server);
 	godwit_close(client);
 	return code;
 }
@@ -240,7 +237,7 @@ static enum ctl_exit run_flush(struct ctl *ctl, int argc, char **argv)
 		return command_usage(
 			ctl, "%s: expected a time such as 10s or 5m, at most " DURATION_MAX_TEXT,
 			argv[1]);
-	code = data_client_open_cluster(ctl, &client);
+	code = data_client_open(ctl, false, &client);
 	if (code != CTL_OK)
 		return code;
 	command_fail(ctl, CTL_OK, "deleting all items of the cluster at %s%s%s", ctl->server,

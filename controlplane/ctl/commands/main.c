@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "controlplane/ctl/addresses.h"
 #include "controlplane/ctl/commands/dispatch.h"
 #include "controlplane/ctl/global_options.h"
-#include "controlplane/ctl/bulk/same_cluster.h"
 #include "controlplane/ctl/url_login.h"
 #include "controlplane/util/standard_streams.h"
 
@@ -19,7 +19,7 @@ static enum ctl_exit run(struct ctl *ctl, int argc, char **argv)
 		return CTL_USAGE;
 	ctl->is_redirected = !isatty(STDOUT_FILENO);
 	ctl->may_find_playground = true;
-	ctl->check_addresses = same_cluster_check;
+	addresses_init(ctl);
 	code = dispatch(ctl, argc - 1, argv + 1);
 	errno = 0;
 	if (fflush(ctl->out) != 0 || ferror(ctl->out))

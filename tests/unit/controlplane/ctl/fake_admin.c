@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "controlplane/ctl/addresses.h"
 #include "controlplane/ctl/commands/dispatch.h"
 #include "controlplane/ctl/global_options.h"
 #include "tests/unit/unit.h"
@@ -206,9 +207,12 @@ static enum ctl_exit run_words(struct ctl_run *run, const char *const *words)
 	int argc = 1;
 
 	for (; *words; words++)
-		argv[argc++] = (char *)(uintptr_t)*words;
+		argv[argc++] =
+			strcmp(*words, FAKE_ADMIN) == 0 ? run->admin : (char *)(uintptr_t)*words;
 	if (global_options_take(&run->ctl, &argc, argv) != CTL_OK)
 		return CTL_USAGE;
+	if (run->ctl.admin_origin != CTL_BY_DEFAULT)
+		addresses_init(&run->ctl);
 	return dispatch(&run->ctl, argc - 1, argv + 1);
 }
 

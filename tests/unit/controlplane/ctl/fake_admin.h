@@ -46,6 +46,11 @@ struct ctl_run {
 void ctl_run_steps(struct ctl_run *run, const struct fake_step *steps, const char *const *words);
 void ctl_run_fini(struct ctl_run *run);
 
+/* This word stands for the server's address. Only if it or GODWIT_ADMIN names that address does the
+ * run check its addresses.
+ */
+#define FAKE_ADMIN "fake-admin"
+
 #define CTL_WORDS(...) ((const char *const[]){ __VA_ARGS__, NULL })
 
 #endif

@@ -4,7 +4,6 @@
 #include "controlplane/ctl/commands/command_list.h"
 #include "controlplane/ctl/text/duration.h"
 #include "controlplane/ctl/global_options.h"
-#include "dataplane/client/client_default.h"
 #include "tests/unit/unit.h"
 
 #include <stdlib.h>
@@ -108,7 +107,7 @@ static void empty_variables_are_not_set(void)
 	setenv("GODWIT_ADMIN", "", 1);
 	setenv("GODWIT_TOKEN_FILE", "", 1);
 	global_options_init(&ctl);
-	CU_ASSERT_STRING_EQUAL(ctl.server, client_default_server());
+	CU_ASSERT_PTR_NULL(ctl.server);
 	CU_ASSERT_STRING_EQUAL(ctl.admin, "127.0.0.1:7780");
 	CU_ASSERT_PTR_NULL(ctl.token_file);
 	setenv("GODWIT_ADMIN", "10.1.2.3:4", 1);
