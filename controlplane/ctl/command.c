@@ -127,6 +127,15 @@ bool command_begin_progress(struct ctl *ctl)
 	return true;
 }
 
+FILE *command_remarks(struct ctl *ctl)
+{
+	if (ctl->is_wide)
+		return ctl->out;
+	/* The lines keep their order if both streams lead to one file. */
+	fflush(ctl->out);
+	return ctl->err;
+}
+
 enum ctl_exit command_print_json(struct ctl *ctl, const json_t *json)
 {
 	if (json_dumpf(json, ctl->out, JSON_INDENT(2)) != 0)

@@ -152,9 +152,11 @@ owns() {
 	[ "$(ctl "$1" -o json partitions | fields owner | grep -cxF "$2")" = "$3" ]
 }
 
-# verdict NODE [ARGUMENT...]: what `cluster check` prints. Cases choose few partitions on purpose, so that advice is left out.
+# verdict NODE [ARGUMENT...]: what `cluster check` prints, without its notes. Cases choose few partitions, open ports, nodes that
+# are small, slow or without users, and failures on purpose, so the advice on those is left out too.
 verdict() {
-	ctl "$1" cluster check "${@:2}" 2>&1 | grep -v '^advice.* has outgrown its'
+	ctl "$1" cluster check "${@:2}" 2>&1 | grep -vE -e '^(survives|zone|memory) ' -e '^advice.* has outgrown its' \
+		-e '^advice.*( is open|items in clear|has no users|are not known|again and again|are saturated|limit for copies|no copy of any)'
 }
 
 # is_well NODE: whether `cluster check` is content there.

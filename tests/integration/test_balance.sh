@@ -76,7 +76,7 @@ test_an_operator_has_backups_change_places() {
 }
 
 names_hot_key() {
-	[[ $(ctl "$1" cluster check | tr -s ' \n' ' ') == *'the key "popular:0" in partition'* ]]
+	[[ $(ctl "$1" cluster check --wide | tr -s ' \n' ' ') == *'the key "popular:0" in partition'* ]]
 }
 
 test_a_hot_key_is_named_and_nothing_moves() {

@@ -12,7 +12,7 @@ finds() {
 }
 
 is_well() {
-	[ "$(ctl "$1" cluster check)" = "all is well" ]
+	[ "$(verdict "$1")" = "all is well" ]
 }
 
 has_all_copies() {

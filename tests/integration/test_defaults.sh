@@ -136,7 +136,7 @@ expect_copies() {
 	wait_until 60 has_share n3
 	wait_until 60 cluster_value_is a cluster.copies "$1"
 	for node in 1 2 3; do
-		wait_until 60 eval "[ \"\$(ctl a --admin 127.0.0.$node:7780 cluster check 2>&1)\" = 'all is well' ]"
+		wait_until 60 eval "[ \"\$(verdict a --admin 127.0.0.$node:7780)\" = 'all is well' ]"
 	done
 	expect_equal "copies" "$(cluster_value a cluster.copies)" "$1"
 }

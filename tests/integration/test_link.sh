@@ -102,7 +102,7 @@ test_no_move_fails_while_it_waits_for_its_turn() {
 	await_check 60 d
 	expect_no_failed_copy a b c
 	expect_match "the advice at another node" "$(ctl a --wide cluster check)" 'd has a limit for copies'
-	ctl a cluster check | grep -q 'limit for copies' && fail "a pipe gets the advice"
+	expect_match "the advice in JSON" "$(ctl a -o json cluster check)" '"rate_ordered"'
 	ctl d migrations total-rate 1M >/dev/null
 	wait_until 10 has_no_ordered_rate a
 }
@@ -119,7 +119,7 @@ test_the_check_names_a_node_that_is_too_small_for_any_partition() {
 	start_d
 	wait_until 30 is_said_to_stay_empty
 	await_check 30 a
-	expect_equal "advice in a pipe" "$(ctl a cluster check | grep -c 'no copy of any')" 0
+	expect_equal "advice on standard error" "$(ctl a cluster check 2>&1 >/dev/null | grep -c 'no copy of any')" 1
 }
 
 is_said_to_stay_empty() {

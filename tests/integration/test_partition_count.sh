@@ -16,7 +16,7 @@ is_member() {
 
 # says NUMBER TEXT: whether the check at that node prints the text.
 says() {
-	[[ $(ctl a --admin "127.0.0.$1" cluster check | tr -s ' \n' ' ') == *"$2"* ]]
+	[[ $(ctl a --admin "127.0.0.$1" cluster check --wide | tr -s ' \n' ' ') == *"$2"* ]]
 }
 
 # found PARTITIONS ARGUMENT...: n1 creates a cluster, which must have that number.

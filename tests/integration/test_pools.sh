@@ -125,7 +125,7 @@ test_full_connections_and_relays_are_advice_at_every_member_and_it_ends() {
 	done
 	wait_until 5 check_says 'reached a limit.*all is well'
 	expect_equal "exit code of a strict check" "$(code_of ctl a cluster check --strict)" 0
-	wait_until 40 check_says '^all is well$' --admin 127.0.0.2:7780
+	wait_until 40 eval '[ "$(verdict a --admin 127.0.0.2:7780)" = "all is well" ]'
 }
 
 # leave_writers COUNT: so many clients, each at a loopback address of its own, write once and end without a GOODBYE. It fails if the last

@@ -185,7 +185,7 @@ test_the_operator_sees_the_busiest_and_the_largest_client() {
 }
 
 advises() {
-	[[ $(ctl a cluster check) =~ $1 ]]
+	[[ $(ctl a cluster check --wide) =~ $1 ]]
 }
 
 test_the_check_names_commands_that_keep_being_refused() {

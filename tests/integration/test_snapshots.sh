@@ -42,7 +42,7 @@ save() {
 
 # file_has FILE COUNT
 file_has() {
-	[ "$("$GODWITCTL" snapshot check "$1" 2>&1)" = "whole: $2 items can be read" ]
+	[ "$("$GODWITCTL" snapshot check "$1" 2>/dev/null)" = "whole: $2 items can be read" ]
 }
 
 contents() {
@@ -387,6 +387,8 @@ test_an_old_file_does_not_bring_back_what_others_own() {
 	wait_until 10 logged a/2 'saved items=[1-9]'
 	cp "$WORK/backup" "$WORK/snapshot"
 	expect_match "its check" "$(ctl a snapshot check --wide - <"$WORK/snapshot")" 'saved under node.name n2'
+	expect_match "its check in a pipe" "$(ctl a snapshot check "$WORK/snapshot" 2>&1)" 'node.name n2.*whole.*The file has'
+	expect_match "its check in JSON" "$(ctl a -o json snapshot check "$WORK/snapshot")" '"members": \["n2"\]'
 	is_refused 'saved with storage.partitions=16' --set storage.partitions=32
 	is_refused 'another node.name.*set node.name to n2' --set storage.partitions=16 --set cluster.listen=127.0.0.3:7800 --set cluster.insecure_bus=on
 }

@@ -10,7 +10,6 @@
 #include "controlplane/ctl/views/cluster_view.h"
 #include "controlplane/ctl/command.h"
 #include "controlplane/ctl/text/json_path.h"
-#include "controlplane/ctl/text/paragraph.h"
 #include "controlplane/ctl/views/request_view.h"
 #include "controlplane/util/deadline.h"
 #include "controlplane/util/secret_file.h"
@@ -139,36 +138,23 @@ static void check_authorities(const struct ctl *ctl, const json_t *nodes, json_t
 	SSL_CTX_free(context);
 }
 
-/* Adds what the nodes say of their secrets to the problems and the advice. The data port is always open, so ports are named only in detail. */
-static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detailed, bool is_strict)
+/* Adds what the nodes say of their secrets and ports to the problems and the advice. */
+static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_strict)
 {
 	json_t *advice = json_object_get(cluster, "advice");
 	/* A strict check does not pass what it could not look at. */
-	json_t *doubts = is_strict     ? json_object_get(cluster, "problems")
-			 : is_detailed ? advice
-				       : NULL;
-	json_t *own = NULL, *all = NULL, *node, *finding;
+	json_t *doubts = is_strict ? json_object_get(cluster, "problems") : advice;
+	json_t *all = NULL, *node, *finding;
 	size_t i, k;
-	bool has_bad_file = false, needs_all;
 
-	if (!is_detailed)
-		admin_get_quietly(ctl, "/v1/security/local", &own);
-	json_array_foreach(json_value_at(own, "findings"), k, finding)
-	{
-		has_bad_file |= strcmp(json_text_at(finding, "kind"), "secret_file_unusable") == 0;
-	}
-	needs_all = !own || has_bad_file || json_is_true_at(own, "has_tls") ||
-		    json_is_true_at(own, "has_users");
-	if (needs_all)
-		admin_get_quietly(ctl, "/v1/security", &all);
-	if (doubts && needs_all && !all)
+	if (admin_get_quietly(ctl, "/v1/security", &all) != CTL_OK)
 		json_array_append_new(doubts,
 				      json_pack("{ss ss}", "kind", "ports_unknown", "text",
 						"the nodes' ports and certificates are not known: "
 						"try again with a longer --timeout"));
 	json_array_foreach(json_value_at(all, "nodes"), i, node)
 	{
-		if (doubts && json_is_string(json_object_get(node, "error")))
+		if (json_is_string(json_object_get(node, "error")))
 			advise(doubts, node, "ports_unknown",
 			       "its ports and certificates are not known: it does not answer");
 		json_array_foreach(json_value_at(node, "findings"), k, finding)
@@ -179,12 +165,11 @@ static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detaile
 			if (json_is_true_at(finding, "is_problem") || (is_strict && prevents_start))
 				advise(json_object_get(cluster, "problems"), node, kind,
 				       json_text_at(finding, "text"));
-			else if (is_detailed || strncmp(kind, "port_", strlen("port_")) != 0)
+			else
 				advise(advice, node, kind, json_text_at(finding, "text"));
 		}
 	}
 	check_authorities(ctl, json_value_at(all, "nodes"), json_object_get(cluster, "problems"));
-	json_decref(own);
 	json_decref(all);
 }
 
@@ -210,28 +195,23 @@ static void advise_on_tags(struct ctl *ctl, json_t *cluster)
 	json_decref(all);
 }
 
-/* Keeps only those kinds of a node's advice that release 0.6.0 has printed into a pipe. The list
- * never grows, so that an upgrade does not change what scripts read.
- */
-static void keep_advice_for_scripts(json_t *advice, bool is_strict)
+/* Prints one list: the problems, and then the advice and the notes, which are marked as advice. */
+static enum ctl_exit print_check_json(struct ctl *ctl, const json_t *cluster)
 {
-	static const char *const kinds[] = { "balance_differs",  "clock_jumped",
-					     "commands_refused", "endpoint_loopback",
-					     "endpoint_shared",  "few_partitions",
-					     "few_workers",      "fills_first",
-					     "hot_key",          "limit_reached",
-					     "settings_differ",  "tag_transactions",
-					     "unsealed",         NULL };
+	json_t *all = json_array(), *notes = cluster_view_notes(cluster), *entry;
+	enum ctl_exit code;
+	size_t i;
 
-	for (size_t i = json_array_size(advice); i-- > 0;) {
-		const char *kind = json_text_at(json_array_get(advice, i), "kind");
-		bool is_kept = is_strict && strcmp(kind, "flapping") == 0;
-
-		for (const char *const *kept = kinds; *kept; kept++)
-			is_kept |= strcmp(kind, *kept) == 0;
-		if (!is_kept)
-			json_array_remove(advice, i);
-	}
+	json_array_extend(all, json_object_get(cluster, "problems"));
+	i = json_array_size(all);
+	json_array_extend(all, json_object_get(cluster, "advice"));
+	json_array_extend(all, notes);
+	for (; (entry = json_array_get(all, i)); i++)
+		json_object_set_new(entry, "advice", json_true());
+	code = command_print_json(ctl, all);
+	json_decref(notes);
+	json_decref(all);
+	return code;
 }
 
 static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
@@ -240,18 +220,14 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 	bool is_mix_accepted = command_take_word(&argc, argv, "--accept-mixed-settings");
 	bool is_strict = command_take_word(&argc, argv, "--strict");
 	enum ctl_exit code = no_arguments(ctl, argc, argv);
-	/* Scripts compare the whole output with "all is well". */
-	bool is_detailed = ctl->is_wide || paragraph_terminal_width(ctl->out) != 0;
-	json_t *cluster, *problems;
+	json_t *cluster;
 	size_t count;
 
 	if (code == CTL_OK)
 		code = get_settled(ctl, awaits_only_members, &cluster);
 	if (code != CTL_OK)
 		return code;
-	if (!is_detailed)
-		keep_advice_for_scripts(json_object_get(cluster, "advice"), is_strict);
-	advise_on_security(ctl, cluster, is_detailed, is_strict);
+	advise_on_security(ctl, cluster, is_strict);
 	advise_on_tags(ctl, cluster);
 	if (is_loss_accepted)
 		drop_problems(json_object_get(cluster, "problems"), "items_lost");
@@ -260,18 +236,13 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 		drop_problems(json_object_get(cluster, "problems"), "users_differ");
 		drop_problems(json_object_get(cluster, "problems"), "certificate_untrusted");
 	}
-	problems = json_object_get(cluster, "problems");
-	count = json_array_size(problems);
+	count = json_array_size(json_object_get(cluster, "problems"));
 	if (ctl->output == CTL_OUTPUT_JSON) {
-		json_array_extend(problems, json_object_get(cluster, "advice"));
-		code = command_print_json(ctl, problems);
+		code = print_check_json(ctl, cluster);
 	} else {
 		cluster_view_problems(cluster, ctl->out);
-		cluster_view_advice(cluster, ctl->out);
-		if (is_detailed) {
-			cluster_view_margin(cluster, ctl->out);
-			cluster_view_room(cluster, ctl->out);
-		}
+		cluster_view_advice(cluster, command_remarks(ctl));
+		cluster_view_print_notes(cluster, command_remarks(ctl));
 		fputs(count == 0 ? "all is well\n" : "", ctl->out);
 	}
 	if (code == CTL_OK && (is_strict ? count : count_faults(cluster, NULL)) > 0)
@@ -705,10 +676,11 @@ const struct command commands_cluster[] = {
 	  "--accept-data-loss leaves losses out of this one check: for caches.\n"
 	  "--accept-mixed-settings leaves out settings and users that differ,\n"
 	  "and certificates of another CA: for a rolling restart.\n"
-	  "On a terminal or with --wide, it also says how many failures the cluster survives,\n"
-	  "which node fills first, whether memory suffices without one, and which ports are open.\n"
-	  "Open ports and certificates that expire soon are advice, which leaves the exit code as "
-	  "it is.\n",
+	  "It also says how many failures the cluster survives, which node fills first, whether "
+	  "memory suffices without one, which ports are open, and which certificates expire soon. "
+	  "All that is advice, which never changes the exit code.\n"
+	  "Advice goes to standard error, or with --wide to standard output. In JSON, its entries "
+	  "have \"advice\": true.\n",
 	  run_check, COMMAND_LOOKS },
 	{ "cluster accept-loss", "", "end the reports of items that were lost so far",
 	  "Holds for the whole cluster. A later loss is reported again.\n", run_accept_loss,

@@ -9,7 +9,6 @@
 #include "controlplane/ctl/text/json_path.h"
 #include "controlplane/ctl/views/cluster_view.h"
 #include "controlplane/ctl/views/migration_view.h"
-#include "controlplane/ctl/text/paragraph.h"
 #include "controlplane/ctl/text/table.h"
 #include "controlplane/util/printable.h"
 
@@ -339,9 +338,7 @@ static enum ctl_exit show_moves(struct ctl *ctl, const json_t *reply)
 		return command_print_json(ctl, reply);
 	if (migration_view_moves(reply, ctl->out) != 0)
 		return command_fail(ctl, CTL_ERROR, "out of memory");
-	/* Scripts count the lines of the table. */
-	if (ctl->is_wide || paragraph_terminal_width(ctl->out) != 0)
-		cluster_view_room(reply, ctl->out);
+	cluster_view_print_notes(reply, command_remarks(ctl));
 	return CTL_OK;
 }
 

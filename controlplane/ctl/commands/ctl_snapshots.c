@@ -167,26 +167,34 @@ static enum ctl_exit run_save(struct ctl *ctl, int argc, char **argv)
 
 /* ---- files ---- */
 
-/* Scripts compare the one line that a single file has always given. */
+/* The partitions of several files are part of the result, because they decide the exit code. */
 static void print_coverage(struct ctl *ctl, const struct snapshot_set *set, const char *state,
 			   uint64_t items)
 {
+	FILE *out;
+
 	if (ctl->output == CTL_OUTPUT_JSON) {
-		fprintf(ctl->out,
-			"{\"state\": \"%s\", \"items\": %" PRIu64
-			", \"partitions\": %u, \"cluster_partitions\": %u, "
-			"\"former_partitions\": %u}\n",
-			state, items, set->found, set->partition_count, set->former);
+		json_t *members = json_array(), *result;
+
+		for (size_t i = 0; i < set->count; i++)
+			json_array_append_new(members,
+					      json_string(set->files[i].member) ?: json_null());
+		result = json_pack("{ss sI si si si so}", "state", state, "items",
+				   (json_int_t)items, "partitions", set->found,
+				   "cluster_partitions", set->partition_count, "former_partitions",
+				   set->former, "members", members);
+		json_dumpf(result, ctl->out, 0);
+		fputc('\n', ctl->out);
+		json_decref(result);
 		return;
 	}
 	fprintf(ctl->out, "%s: %" PRIu64 " items can be read\n", state, items);
-	if (set->count == 1 && !ctl->is_wide && ctl->is_redirected)
-		return;
-	fprintf(ctl->out, "%s %u of %u partitions. For a complete backup, run godwitctl backup.\n",
+	out = set->count > 1 ? ctl->out : command_remarks(ctl);
+	fprintf(out, "%s %u of %u partitions. For a complete backup, run godwitctl backup.\n",
 		set->count > 1 ? "The files have" : "The file has", set->found,
 		set->partition_count);
 	if (set->former > 0)
-		fprintf(ctl->out, "%u are former partitions, " FORMER_TEXT ".\n", set->former);
+		fprintf(out, "%u are former partitions, " FORMER_TEXT ".\n", set->former);
 }
 
 static enum ctl_exit check_files(struct ctl *ctl, const struct snapshot_set *set)
@@ -203,10 +211,9 @@ static enum ctl_exit check_files(struct ctl *ctl, const struct snapshot_set *set
 			return code;
 		if (code != CTL_OK)
 			flaw = "damaged";
-		else if (file->member[0] && ctl->output == CTL_OUTPUT_TABLE &&
-			 (ctl->is_wide || !ctl->is_redirected))
-			printable_line(ctl->out, "%s was saved under node.name %s.", file->name,
-				       file->member);
+		else if (file->member[0] && ctl->output == CTL_OUTPUT_TABLE)
+			printable_line(command_remarks(ctl), "%s was saved under node.name %s.",
+				       file->name, file->member);
 		items += salvage.items;
 	}
 	if (!flaw && set->count > 1 && set->found < set->partition_count)
@@ -317,7 +324,8 @@ const struct command commands_snapshots[] = {
 	{ "snapshot check", "FILE...", "verify snapshot files and count their items",
 	  "Needs no node. The exit code is 1 if a file is damaged, or if several files are given "
 	  "and none of them has some partition.\n"
-	  "On a terminal or with --wide, it names the member that has saved each file.\n"
+	  "It names the member that has saved each file: on standard error, with --wide on "
+	  "standard output, and in JSON under \"members\".\n"
 	  "A whole file is not a complete backup: it has only what its node has owned. "
 	  "Use godwitctl backup for that.\n" SET_DETAILS PIPE_DETAILS,
 	  run_check, COMMAND_LOOKS },

@@ -109,46 +109,74 @@ void cluster_view_advice(const json_t *cluster, FILE *out)
 	print_findings(json_value_at(cluster, "advice"), "advice", out);
 }
 
-static void print_zone(const json_t *zone, FILE *out)
+/* Adds a note that has 'text', which it takes, and the members of 'facts'. */
+static void add_note(json_t *notes, const char *kind, const json_t *facts, json_t *text)
 {
-	const json_t *nodes = json_value_at(zone, "nodes");
-	size_t count = json_array_size(nodes);
+	json_t *note = json_deep_copy(facts);
 
-	paragraph_print_field(out, "zone", LABEL_WIDTH, "of %s (%zu node%s) %s",
-			      json_string_value(json_array_get(nodes, 0)) ?: "", count,
-			      count == 1 ? "" : "s", json_text_at(zone, "text"));
+	json_object_update_new(note, json_pack("{ss so}", "kind", kind, "text", text));
+	json_array_append_new(notes, note);
 }
 
-void cluster_view_margin(const json_t *cluster, FILE *out)
+static void add_margin(json_t *notes, const json_t *margin)
 {
-	uint64_t failures = json_integer_at(cluster, "survives.failures");
-	const json_t *zones = json_value_at(cluster, "survives.zones");
+	const uint64_t failures = json_integer_at(margin, "failures");
+	const json_t *zones = json_value_at(margin, "zones");
 
-	if (json_value_at(cluster, "survives"))
-		paragraph_print_field(
-			out, "survives", LABEL_WIDTH, "%" PRIu64 " more failure%s; %s", failures,
-			failures == 1 ? "" : "s", json_text_at(cluster, "survives.text"));
-	for (size_t i = 0; i < json_array_size(zones); i++)
-		print_zone(json_array_get(zones, i), out);
+	add_note(notes, "survives", margin,
+		 json_sprintf("%" PRIu64 " more failure%s; %s", failures, failures == 1 ? "" : "s",
+			      json_text_at(margin, "text")));
+	for (size_t i = 0; i < json_array_size(zones); i++) {
+		const json_t *zone = json_array_get(zones, i);
+		const json_t *nodes = json_value_at(zone, "nodes");
+		const size_t count = json_array_size(nodes);
+
+		add_note(notes, "zone", zone,
+			 json_sprintf("of %s (%zu node%s) %s",
+				      json_string_value(json_array_get(nodes, 0)) ?: "", count,
+				      count == 1 ? "" : "s", json_text_at(zone, "text")));
+	}
 }
 
-void cluster_view_room(const json_t *reply, FILE *out)
+static void add_room(json_t *notes, const json_t *room)
 {
-	const char *needed = json_text_at(reply, "room.no_room_without");
+	const char *needed = json_text_at(room, "no_room_without");
 
-	if (!json_text_at(reply, "room.fills_first")[0])
-		return;
-	paragraph_print_field(
-		out, "memory", LABEL_WIDTH,
-		"node %s has used %" PRIu64
-		" %% of its memory for items. It will be the first to fill up, when %" PRIu64
-		" %% of the cluster's memory is used. %s%s",
-		json_text_at(reply, "room.fills_first"),
-		json_integer_at(reply, "room.fill_percent"),
-		json_integer_at(reply, "room.usable_percent"),
-		needed[0] ? "The cluster could not hold all items and replicas without node "
-			  : "The items would also fit without any one node",
-		needed);
+	add_note(notes, "memory", room,
+		 json_sprintf("node %s has used %" PRIu64 " %% of its memory for items. It will be "
+			      "the first to fill up, when %" PRIu64 " %% of the cluster's memory is "
+			      "used. %s%s",
+			      json_text_at(room, "fills_first"),
+			      json_integer_at(room, "fill_percent"),
+			      json_integer_at(room, "usable_percent"),
+			      needed[0] ? "The cluster could not hold all items and replicas "
+					  "without node "
+					: "The items would also fit without any one node",
+			      needed));
+}
+
+json_t *cluster_view_notes(const json_t *reply)
+{
+	json_t *notes = json_array();
+
+	if (json_value_at(reply, "survives"))
+		add_margin(notes, json_value_at(reply, "survives"));
+	if (json_text_at(reply, "room.fills_first")[0])
+		add_room(notes, json_value_at(reply, "room"));
+	return notes;
+}
+
+void cluster_view_print_notes(const json_t *reply, FILE *out)
+{
+	json_t *notes = cluster_view_notes(reply), *note;
+	size_t i;
+
+	json_array_foreach(notes, i, note)
+	{
+		paragraph_print_field(out, json_text_at(note, "kind"), LABEL_WIDTH, "%s",
+				      json_text_at(note, "text"));
+	}
+	json_decref(notes);
 }
 
 const char *cluster_view_state(const json_t *node)

@@ -14,10 +14,13 @@ void cluster_view_status(const json_t *cluster, FILE *out);
 uint32_t cluster_view_problems(const json_t *cluster, FILE *out);
 /* What fails no check, in the same form. */
 void cluster_view_advice(const json_t *cluster, FILE *out);
-/* Prints nothing if the reply does not say how many failures the cluster survives. */
-void cluster_view_margin(const json_t *cluster, FILE *out);
-/* Prints nothing if the reply has no prediction, as for caches. It also takes the reply to a dry run of a rebalance. */
-void cluster_view_room(const json_t *reply, FILE *out);
+/* Returns a new list of what the reply says of the failures that the cluster survives, of its zones,
+ * and of its memory. Each note has a "kind", a "text" and its figures. The reply may also be that to
+ * a dry run of a rebalance.
+ */
+json_t *cluster_view_notes(const json_t *reply);
+/* Prints these notes, each labelled with its kind. */
+void cluster_view_print_notes(const json_t *reply, FILE *out);
 
 /* Prints the reply of GET /v1/nodes. 0, or -ENOMEM. */
 int cluster_view_nodes(const json_t *nodes, FILE *out);

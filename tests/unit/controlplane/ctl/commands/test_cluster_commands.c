@@ -21,8 +21,7 @@
 
 static const struct fake_step nothing[] = { { 0 } };
 
-/* `cluster check` also asks for the findings on security: in a pipe only for its node's, and with --wide for all. */
-#define OWN_SECURITY { .request = "GET /v1/security/local", .status = 200, .reply = "{}" }
+/* `cluster check` also asks for the findings on security. */
 #define ALL_SECURITY { .request = "GET /v1/security", .status = 200, .reply = "{}" }
 
 /* ---- looking ---- */
@@ -80,12 +79,12 @@ static void check_exits_with_no_when_something_is_wrong(void)
 {
 	static const struct fake_step sick[] = {
 		{ .request = "GET /v1/cluster", .status = 200, .reply = SICK },
-		OWN_SECURITY,
+		ALL_SECURITY,
 		{ 0 },
 	};
 	static const struct fake_step well[] = {
 		{ .request = "GET /v1/cluster", .status = 200, .reply = "{\"problems\": []}" },
-		OWN_SECURITY,
+		ALL_SECURITY,
 		{ 0 },
 	};
 	struct ctl_run run;
@@ -131,48 +130,56 @@ static void status_names_the_voters_and_their_leader(void)
 	expect_voters(MEMBER, NULL);
 }
 
-/* Runs `cluster check` at a node that answers with 'reply'. */
-static void run_check(struct ctl_run *run, const char *reply, bool is_wide)
+static void expect_all_advice(const char *text)
 {
-	const struct fake_step steps[] = {
-		{ .request = "GET /v1/cluster", .status = 200, .reply = reply },
-		is_wide ? (struct fake_step)ALL_SECURITY : (struct fake_step)OWN_SECURITY,
+	static const char *const parts[] = { "b stays empty", "a: a port is open",
+					     "1 more failure; why", "of a (1 node) may fail",
+					     "node b has used 7 %" };
+
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+		CU_ASSERT_PTR_NOT_NULL(strstr(text, parts[i]));
+}
+
+static void check_tells_every_reader_all_and_advice_fails_nothing(void)
+{
+	static const struct fake_step steps[] = {
+		{ .request = "GET /v1/cluster",
+		  .status = 200,
+		  .reply = "{\"problems\": [], \"advice\": [{\"kind\": \"stays_empty\", \"text\": "
+			   "\"b stays empty\"}], \"survives\": {\"failures\": 1, \"text\": \"why\", "
+			   "\"zones\": [{\"nodes\": [\"a\"], \"text\": \"may fail\"}]}, "
+			   "\"room\": {\"fills_first\": \"b\", \"fill_percent\": 7}}" },
+		{ .request = "GET /v1/security",
+		  .status = 200,
+		  .reply = "{\"nodes\": [{\"name\": \"a\", \"findings\": [{\"kind\": \"port_open\", "
+			   "\"text\": \"a port is open\"}]}]}" },
 		{ 0 },
 	};
-
-	ctl_run_steps(run, steps, CTL_WORDS("cluster", "check", is_wide ? "--wide" : NULL));
-}
-
-static void check_tells_the_margin_only_when_asked(void)
-{
-	static const char reply[] =
-		"{\"problems\": [], \"survives\": {\"failures\": 1, \"text\": \"why\"}}";
 	struct ctl_run run;
+	json_t *list;
 
-	run_check(&run, reply, false);
-	CU_ASSERT_STRING_EQUAL(run.out, "all is well\n");
-	ctl_run_fini(&run);
-	run_check(&run, reply, true);
-	CU_ASSERT_STRING_EQUAL(run.out, "survives    1 more failure; why\nall is well\n");
-	ctl_run_fini(&run);
-	run_check(&run, "{\"problems\": []}", true);
-	CU_ASSERT_STRING_EQUAL(run.out, "all is well\n");
-	ctl_run_fini(&run);
-}
+	for (int is_strict = 0; is_strict <= 1; is_strict++) {
+		const char *strict = is_strict ? "--strict" : NULL;
 
-static void check_keeps_new_kinds_of_advice_out_of_a_pipe(void)
-{
-	static const char reply[] =
-		"{\"problems\": [], \"advice\": [{\"kind\": \"stays_empty\", \"text\": "
-		"\"newer\"}, {\"kind\": \"unsealed\", \"text\": \"older\"}]}";
-	struct ctl_run run;
-
-	run_check(&run, reply, false);
-	CU_ASSERT(strstr(run.out, "older") && !strstr(run.out, "newer"));
-	ctl_run_fini(&run);
-	run_check(&run, reply, true);
-	CU_ASSERT(strstr(run.out, "older") && strstr(run.out, "newer"));
-	ctl_run_fini(&run);
+		ctl_run_steps(&run, steps, CTL_WORDS("cluster", "check", strict));
+		CU_ASSERT_EQUAL(run.code, CTL_OK);
+		CU_ASSERT_STRING_EQUAL(run.out, "all is well\n");
+		expect_all_advice(run.err);
+		ctl_run_fini(&run);
+		ctl_run_steps(&run, steps, CTL_WORDS("cluster", "check", "--wide", strict));
+		CU_ASSERT_EQUAL(run.code, CTL_OK);
+		expect_all_advice(run.out);
+		ctl_run_fini(&run);
+		ctl_run_steps(&run, steps, CTL_WORDS("cluster", "check", "-ojson", strict));
+		CU_ASSERT_EQUAL(run.code, CTL_OK);
+		expect_all_advice(run.out);
+		list = json_loads(run.out, 0, NULL);
+		CU_ASSERT_EQUAL(json_array_size(list), 5);
+		for (size_t i = 0; i < json_array_size(list); i++)
+			CU_ASSERT(json_is_true(json_object_get(json_array_get(list, i), "advice")));
+		json_decref(list);
+		ctl_run_fini(&run);
+	}
 }
 
 static void check_waits_shortly_for_a_member_that_has_just_joined(void)
@@ -182,12 +189,12 @@ static void check_waits_shortly_for_a_member_that_has_just_joined(void)
 	static const struct fake_step passing[] = {
 		{ .request = "GET /v1/cluster", .status = 200, .reply = fenced, .times = 2 },
 		{ .request = "GET /v1/cluster", .status = 200, .reply = "{\"problems\": []}" },
-		OWN_SECURITY,
+		ALL_SECURITY,
 		{ 0 },
 	};
 	static const struct fake_step staying[] = {
 		{ .request = "GET /v1/cluster", .status = 200, .reply = fenced, .times = 16 },
-		OWN_SECURITY,
+		ALL_SECURITY,
 		{ 0 },
 	};
 	struct ctl_run run;
@@ -226,12 +233,12 @@ static void lost_items_can_be_left_out_of_the_check(void)
 		{ .request = "GET /v1/cluster",
 		  .status = 200,
 		  .reply = "{\"problems\": [{\"kind\": \"items_lost\", \"text\": \"b lost 5\"}]}" },
-		OWN_SECURITY,
+		ALL_SECURITY,
 		{ 0 },
 	};
 	static const struct fake_step sick[] = {
 		{ .request = "GET /v1/cluster", .status = 200, .reply = SICK },
-		OWN_SECURITY,
+		ALL_SECURITY,
 		{ 0 },
 	};
 	struct ctl_run run;
@@ -793,7 +800,7 @@ static void what_a_node_answers_is_printed_safely(void)
 	static const char refusal[] = "{\"error\": {\"message\": \"\\u001b]0;owned\\u0007\\n\"}}";
 	const struct fake_step steps[] = {
 		{ .request = "GET /v1/cluster", .status = 200, .reply = problem },
-		OWN_SECURITY,
+		ALL_SECURITY,
 		{ .request = NULL }
 	};
 	const struct fake_step refused[] = {
@@ -821,7 +828,7 @@ static void effects_stand_under_their_cause(void)
 		  .reply = "{\"problems\": [{\"kind\": \"x\", \"text\": \"one\", \"cause\": \"y\"},"
 			   "{\"kind\": \"y\", \"text\": \"two\"}, {\"kind\": \"y\", \"text\": "
 			   "\"three\"}]}" },
-		OWN_SECURITY,
+		ALL_SECURITY,
 		{ 0 },
 	};
 	struct ctl_run run;
@@ -857,8 +864,7 @@ int main(void)
 		UNIT_TEST(leave_can_be_begun_only_and_cancelled),
 		UNIT_TEST(remove_and_reload_keys_send_what_they_say),
 		UNIT_TEST(a_claim_is_sent_only_by_someone_who_accepts_the_loss),
-		UNIT_TEST(check_tells_the_margin_only_when_asked),
-		UNIT_TEST(check_keeps_new_kinds_of_advice_out_of_a_pipe),
+		UNIT_TEST(check_tells_every_reader_all_and_advice_fails_nothing),
 		UNIT_TEST(check_waits_shortly_for_a_member_that_has_just_joined),
 		UNIT_TEST(a_claim_returns_when_the_partition_is_served),
 		UNIT_TEST(a_claim_waits_as_long_as_the_node_says),
