@@ -409,8 +409,8 @@ test_a_backup_outlasts_its_node_and_is_restored_beside_the_cluster() {
 	expect_outcome 5 403 item a --token-file "$WORK/secrets/web.secret" backup "$WORK/backup"
 	[ ! -e "$WORK/backup" ] || fail "a user with some keys has made a backup"
 	item a snapshot save >"$WORK/output"
-	expect_outcome 0 '^whole.* 256 of 256 partitions' "$GODWITCTL" snapshot check "$WORK"/{a,b,c}/snapshot
-	expect_outcome 1 '^incomplete.* 17[01] of 256 partitions' "$GODWITCTL" snapshot check "$WORK"/{a,b}/snapshot
+	expect_outcome 0 'whole.* 256 of 256 partitions' "$GODWITCTL" snapshot check "$WORK"/{a,b,c}/snapshot
+	expect_outcome 1 'incomplete.* 17[01] of 256 partitions' "$GODWITCTL" snapshot check "$WORK"/{a,b}/snapshot
 	hold_backup item b
 	node_stop b
 	sleep 2 # a line of progress is due

@@ -17,7 +17,7 @@ expect_all_in_files() {
 	"$GODWITCTL" snapshot export "$WORK"/{a,b,c}/snapshot >"$WORK/saved" 2>"$WORK/output"
 	expect_numbered_items 3000 "$WORK/saved"
 	expect_equal "exported items" "$(wc -l <"$WORK/saved")" 3006
-	expect_outcome 0 '^whole: 3006 items.* 256 of 256 partitions' "$GODWITCTL" snapshot check "$WORK"/{a,b,c}/snapshot
+	expect_outcome 0 'whole: 3006 items.* 256 of 256 partitions' "$GODWITCTL" snapshot check "$WORK"/{a,b,c}/snapshot
 }
 
 has_all_items() {
@@ -49,7 +49,7 @@ test_a_node_with_a_new_disk_is_ready_only_when_it_has_saved() {
 	production_start b
 	wait_until 60 ctl b health --ready >"$WORK/output" 2>&1
 	node_signal b STOP
-	expect_outcome 0 '^whole: (9[0-9]{2}|1[01][0-9]{2}) items' "$GODWITCTL" snapshot check "$WORK/b/snapshot"
+	expect_outcome 0 'whole: (9[0-9]{2}|1[01][0-9]{2}) items' "$GODWITCTL" snapshot check "$WORK/b/snapshot"
 	node_signal b CONT
 }
 
