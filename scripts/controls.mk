@@ -30,6 +30,7 @@ MODEL_OBJ_voters = $(VOTERS_OBJ)
 MODEL_OBJ_handshake = $(HANDSHAKE_OBJ)
 objects_of = $(or $(MODEL_OBJ_$(1)),$(call obj,$(patsubst simulate,tests/simulation/simulate,$(1)).c) $(UNIT_OBJ) \
 	$(if $(filter tests/unit/dataplane/client/%,$(1)),$(call obj,tests/unit/dataplane/client/fake_server.c)) \
+	$(if $(filter tests/unit/controlplane/ctl/%,$(1)),$(call obj,tests/unit/controlplane/ctl/fake_admin.c)) \
 	$(if $(filter tests/unit/%,$(1)),,$(call obj,$(SIMULATION_SHARED_SRC))))
 
 # The changed files come first, so the linker does not take their originals from the libraries.
