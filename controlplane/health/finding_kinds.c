@@ -78,8 +78,7 @@ static const struct finding_kind {
 	  "Give it more memory, or add a node to its zone." },
 	{ "flapping", "advice",
 	  "A member has failed again and again, and gets no partitions for a while. The metric "
-	  "and the status page have this advice, and a pipe gets it with `--wide` or "
-	  "`--strict`.",
+	  "and the status page have this advice too.",
 	  "Check its host and its network." },
 	{ "flow_dead", "notice", "Two members reach each other only on some pairs of UDP ports.",
 	  "Look for a dead leg of a bond, a dead one of several equal routes, or a firewall. The "
@@ -171,12 +170,12 @@ static const struct finding_kind {
 	{ "partition_count", "problem", "A member has another number of partitions.",
 	  "Give all nodes the same `storage.partitions`." },
 	{ "port_clear", "advice",
-	  "A port carries secrets in clear. This appears only on a terminal or with `--wide`.",
+	  "A port carries secrets in clear.",
 	  "Move its clients to a port with TLS, and close it." },
 	{ "port_down", "problem", "A member's data port has no link.",
 	  "Check its cable, or set its interface up. Its log has the reason." },
 	{ "port_open", "advice",
-	  "A port needs no authentication. This appears only on a terminal or with `--wide`.",
+	  "A port needs no authentication.",
 	  "Set `users.file`, without a user who has the proof `none`. For guests, let them log in, "
 	  "and remove `users.guest_networks`." },
 	{ "ports_unknown", "notice", "A member has not told of its ports and certificates.",
