@@ -53,7 +53,7 @@ def operations(address):
         assert client.ttl("n") <= 60 and client.exists("n")
         raises(godwit.NotANumberError, lambda: client.set("text", b"x") and client.increment("text"))
         error = raises(godwit.TooLargeError, lambda: client.set("large", bytes(2 << 20)))
-        assert "set b'large': the value is too large" in str(error), error
+        assert "set: the value is too large" in str(error) and error.key == b"large", error
         assert 0 < client.ping() < 1 and 0 < client.ping(address) < 1
 
 

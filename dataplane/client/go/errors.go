@@ -55,9 +55,11 @@ var (
 
 // Error describes a call that has failed. It matches one of the errors above, or the context's
 // error. An interrupted write that was sent matches both its cause and ErrOutcomeUnknown.
+//
+// Neither its text nor its JSON has the key, because keys may be secrets, and errors get into logs.
 type Error struct {
 	Op  string // Op names the operation, such as "set".
-	Key string // Key is empty for a call that has none.
+	Key string `json:"-"` // Key is empty for a call that has none.
 
 	text  string
 	kind  error
@@ -67,12 +69,13 @@ type Error struct {
 }
 
 // Error says what has failed, and what can be done about it.
-func (e *Error) Error() string {
-	if e.Key == "" {
-		return fmt.Sprintf("godwit: %s: %s", e.Op, e.text)
-	}
-	return fmt.Sprintf("godwit: %s %.*q: %s", e.Op, MaxKeySize, e.Key, e.text)
-}
+func (e *Error) Error() string { return e.String() }
+
+// String returns the same text as Error. It keeps fmt from printing the Key of a copied Error.
+func (e Error) String() string { return fmt.Sprintf("godwit: %s: %s", e.Op, e.text) }
+
+// GoString keeps the verb %#v from printing the Key.
+func (e Error) GoString() string { return fmt.Sprintf("godwit.Error{Op:%q, text:%q}", e.Op, e.text) }
 
 // Is reports whether the failure is of the kind that target stands for.
 func (e *Error) Is(target error) bool { return errors.Is(e.kind, target) }
@@ -144,7 +147,7 @@ var failures = map[status]struct {
 	C.GODWIT_DENIED:           {ErrDenied, "set Options.Login to a user that the cluster knows, and that may do this"},
 	C.GODWIT_UNKNOWN:          {ErrOutcomeUnknown, "repeat it only if it may be executed twice"},
 	C.GODWIT_TIMEOUT:          {ErrUnavailable, "try again, or raise Options.Timeout and the context's deadline"},
-	C.GODWIT_NO_SERVER:        {ErrUnavailable, "check that godwitd runs at this address, and that its UDP ports can be reached"},
+	C.GODWIT_NO_SERVER:        {ErrUnavailable, "check that godwitd runs at this address, that its UDP ports can be reached, and that all given servers are of one cluster"},
 	C.GODWIT_INVALID_ARGUMENT: {ErrInvalid, "give up to 16 servers as HOST, HOST:PORT or [IPV6]:PORT, with names that have an address"},
 	C.GODWIT_NO_MEMORY:        {ErrUnavailable, "give this process more memory"},
 	C.GODWIT_BUSY:             {ErrBusy, "make fewer calls at once, or raise Options.MaxPending"},

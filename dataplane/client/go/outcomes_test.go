@@ -108,7 +108,7 @@ func TestTheTimeoutEndsACallWithoutADeadline(t *testing.T) {
 	is(t, errorOf(c.Increment(ctx, "n", 1)), godwit.ErrOutcomeUnknown)
 	_, err := c.Get(ctx, "n")
 	is(t, err, godwit.ErrUnavailable)
-	equal(t, err.Error(), `godwit: get "n": timed out, nothing was changed; try again, or raise Options.Timeout and the context's deadline`)
+	equal(t, err.Error(), `godwit: get: timed out, nothing was changed; try again, or raise Options.Timeout and the context's deadline`)
 }
 
 func TestACancelledWriteThatWasNotSentIsNeverSent(t *testing.T) {

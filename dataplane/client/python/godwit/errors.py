@@ -8,8 +8,11 @@ from godwit.native import LIBRARY, Status
 
 
 class GodwitError(Exception):
-    """An operation failed. Base of all other errors."""
+    """An operation failed. Base of all other errors. Its text has no key and no value, because those may be secrets, and texts get
+    into logs."""
 
+    # The key of the operation that has failed, if it has one. Of a call with several operations: that of the one that the text quotes.
+    key: Optional[bytes] = None
     # Of a call with several operations: what each of them gave, in their order; errors stand in the place of results.
     results: Optional[list[Any]] = None
 
@@ -54,8 +57,8 @@ _ERRORS: dict[int, tuple[type[GodwitError], str]] = {
     Status.DENIED: (DeniedError, "Give the client the login of a user of users.file who has this right and this key"),
     Status.UNKNOWN: (OutcomeUnknownError, "It may have been executed: read the key before you repeat it"),
     Status.TIMEOUT: (UnavailableError, "Try again, or give the client a longer time-out"),
-    Status.NO_SERVER: (UnavailableError, "Nothing was sent. Check the address, that godwitd runs there, and that its UDP ports can be "
-                                         "reached from here"),
+    Status.NO_SERVER: (UnavailableError, "Nothing was sent. Check the address, that godwitd runs there, that its UDP ports can be "
+                                         "reached from here, and that all given servers are of one cluster"),
     Status.INVALID_ARGUMENT: (UnavailableError, "Each server is ADDRESS, ADDRESS:PORT or [IPV6]:PORT, not link-local, "
                                                 "and a name needs an address"),
     Status.BUSY: (UnavailableError, "Wait for some of them first"),
@@ -64,7 +67,14 @@ _ERRORS: dict[int, tuple[type[GodwitError], str]] = {
 }
 
 
-def error_of(status: int, what: str, effect: str = "Nothing was changed") -> Exception:
+def _create(kind: type[GodwitError], text: str, key: Optional[bytes]) -> GodwitError:
+    """The key is no argument of the exception, because repr() would show it."""
+    error = kind(text)
+    error.key = key
+    return error
+
+
+def error_of(status: int, what: str, effect: str = "Nothing was changed", *, key: Optional[bytes] = None) -> Exception:
     """The exception for a status of libgodwit that ended 'what'. 'effect' says what it has done if a node could not serve it."""
     text = LIBRARY.godwit_status_text(status).decode()
     if status == Status.NO_MEMORY:
@@ -72,21 +82,22 @@ def error_of(status: int, what: str, effect: str = "Nothing was changed") -> Exc
     if status == Status.SYSTEM_ERROR:
         text += f": {os.strerror(ctypes.get_errno())}"
     kind, advice = _ERRORS.get(status, (GodwitError, ""))
-    return kind(f"{what}: {text}. {advice.format(effect=effect)}".rstrip(". "))
+    return _create(kind, f"{what}: {text}. {advice.format(effect=effect)}".rstrip(". "), key)
 
 
-def login_error_of(status: int, what: str, reason: str) -> Exception:
+def login_error_of(status: int, what: str, reason: str, key: Optional[bytes]) -> Exception:
     """The same where a failed login was the cause. 'reason' says why it has failed."""
     kind = DeniedError if status == Status.DENIED else UnavailableError
     if status == Status.TIMEOUT:
         what += f": {LIBRARY.godwit_status_text(status).decode()}"
-    return kind(f"{what}: the login has failed: {reason}. Check the Login's address and port, its CA, and its secret or certificate")
+    return _create(kind, f"{what}: the login has failed: {reason}. Check the Login's address and port, its CA, and its secret or "
+                         "certificate", key)
 
 
-def stranger_error_of(status: int, what: str, address: str) -> Exception:
+def stranger_error_of(status: int, what: str, address: str, key: bytes) -> Exception:
     """The same where a node of another cluster has answered at 'address'."""
-    return UnavailableError(f"{what}: {LIBRARY.godwit_status_text(status).decode()}. The node at {address} belongs to another cluster, "
-                            "and is ignored. Check that this client's own cluster runs and can be reached")
+    return _create(UnavailableError, f"{what}: {LIBRARY.godwit_status_text(status).decode()}. The node at {address} belongs to another "
+                                     "cluster, and is ignored. Check that this client's own cluster runs and can be reached", key)
 
 
 def failure_of(results: list[Any]) -> Optional[Exception]:
@@ -97,5 +108,6 @@ def failure_of(results: list[Any]) -> Optional[Exception]:
     worst = next((error for error in failed if isinstance(error, OutcomeUnknownError)), failed[0])
     error = type(worst)(f"{len(failed)} of {len(results)} operations failed, such as {worst}")
     if isinstance(error, GodwitError):
+        error.key = getattr(worst, "key", None)
         error.results = results
     return error

@@ -94,13 +94,13 @@ class Cluster:
         if security:
             self.tls.godwit_tls_destroy(security)
 
-    def check_login(self, status: int, what: str) -> None:
+    def check_login(self, status: int, what: str, key: Optional[bytes] = None) -> None:
         """Raises the error for 'what' if a failed login may be the cause of 'status'."""
         if status in UNSERVED and self.security:
             reason = ctypes.create_string_buffer(TEXT_SIZE)
             self.tls.godwit_tls_copy_error(self.security, reason, TEXT_SIZE)
             if reason.value:
-                raise login_error_of(status, what, reason.value.decode(errors="replace"))
+                raise login_error_of(status, what, reason.value.decode(errors="replace"), key)
 
 
 class Handle:
@@ -148,8 +148,8 @@ class Handle:
         if result.status in UNSERVED:
             address = ctypes.create_string_buffer(TEXT_SIZE)
             if result.status != Status.DENIED and LIBRARY.godwit_stranger(self.pointer, address, TEXT_SIZE):
-                raise stranger_error_of(result.status, operation.name(), address.value.decode())
-            self.cluster.check_login(result.status, operation.name())
+                raise stranger_error_of(result.status, operation.name(), address.value.decode(), operation.key)
+            self.cluster.check_login(result.status, operation.name(), operation.key)
         return operation.outcome(result)
 
     def ping(self, server: Optional[str]) -> float:

@@ -65,7 +65,12 @@ def list_operations(operations: Iterable["Operation[Any]"]) -> list["Operation[A
 
 def encode_key(key: Key) -> bytes:
     """The key's bytes; text is UTF-8."""
-    data = key.encode() if isinstance(key, str) else key
+    try:
+        data = key.encode() if isinstance(key, str) else key
+    except UnicodeEncodeError as error:  # Its repr() would show the key.
+        error.object = "?" * len(error.object)
+        error.args = (error.encoding, error.object, error.start, error.end, error.reason)
+        raise
     if not isinstance(data, bytes):
         raise TypeError(f"a key is str or bytes, not {type(key).__name__}")
     if not 0 < len(data) <= native.KEY_SIZE_MAX:
@@ -104,7 +109,7 @@ def checked(name: str, number: int, least: int, most: int) -> int:
     """The number; ctypes would cut off what does not fit."""
     check_type(hasattr(number, "__index__"), f"{name} is an integer", number)
     if not least <= number <= most:
-        raise ValueError(f"{name} is {least} to {most}, not {number}")
+        raise ValueError(f"{name} is {least} to {most}, not {'less' if number < least else 'more'}")
     return number
 
 
@@ -145,11 +150,11 @@ class Operation(Generic[T]):
             return self.refusal
         if status == Status.NO_SPACE and result.value:  # get_and_touch() on a full node
             return self.read(result)
-        raise error_of(status, self.name())
+        raise error_of(status, self.name(), key=self.key)
 
     def name(self) -> str:
-        """For messages."""
-        return f"{Opcode(self.native.opcode & ~native.OP_TTL_SECONDS).name.lower()} {self.key!r}"
+        """Names the operation for messages, which must not have its key."""
+        return Opcode(self.native.opcode & ~native.OP_TTL_SECONDS).name.lower()
 
 
 # ---- what is read from a result ----

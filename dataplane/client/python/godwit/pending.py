@@ -76,7 +76,7 @@ class Pending:
         if not LIBRARY.godwit_enqueue(self._handle.pointer, ctypes.byref(wanted.native), 1, number << INDEX_BITS,
                                       ctypes.byref(self._refusal)):
             del self._works[number]
-            raise error_of(self._refusal.value, wanted.name())
+            raise error_of(self._refusal.value, wanted.name(), key=wanted.key)
 
     def add_batch(self, work: Work) -> None:
         """Submits the first part of a batch. An operation that the library refuses fails alone."""
@@ -153,5 +153,6 @@ class Pending:
                 index += enqueue(self._handle.pointer, address + (index - start) * size, end - index, number << INDEX_BITS | index,
                                  ctypes.byref(self._refusal))
             if index < end:
-                work.fail(index, error_of(self._refusal.value, work.operation_at(index).name()))
+                refused = work.operation_at(index)
+                work.fail(index, error_of(self._refusal.value, refused.name(), key=refused.key))
                 index += 1

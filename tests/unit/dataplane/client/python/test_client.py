@@ -49,7 +49,7 @@ class Clients(unittest.TestCase):
 
     def test_a_failed_batch_tells_of_each_operation(self):
         with godwit.Client(self.address, timeout=0.05, connect_timeout=0) as client:
-            with self.assertRaisesRegex(godwit.UnavailableError, "^2 of 2 operations failed, such as get b'a'") as caught:
+            with self.assertRaisesRegex(godwit.UnavailableError, "^2 of 2 operations failed, such as get: ") as caught:
                 client.get_many(["a", "b"])
             self.assertEqual([type(result) for result in caught.exception.results], [godwit.UnavailableError] * 2)
 

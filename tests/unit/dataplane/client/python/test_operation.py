@@ -54,7 +54,7 @@ class Arguments(unittest.TestCase):
         self.assertEqual(operation.touch("k", 0.0001).native.ttl_ms, 1)
         self.assertEqual(operation.touch("k", 4294967.295).native.ttl_ms, 2**32 - 1)
         year = operation.set("k", b"", 365 * 86400.0, flags=7)
-        self.assertEqual((year.native.opcode, year.native.ttl_ms, year.name()), (0x302, 365 * 86400, "set_flags b'k'"))
+        self.assertEqual((year.native.opcode, year.native.ttl_ms, year.name()), (0x302, 365 * 86400, "set_flags"))
         for ttl in (0, -1, 2**32, math.inf, math.nan):
             with self.subTest(ttl), self.assertRaisesRegex(ValueError, "a TTL is above 0 and at most 4294967295 seconds"):
                 operation.set("k", b"", ttl)
@@ -117,11 +117,11 @@ class Errors(unittest.TestCase):
     def test_every_failure_says_what_failed_and_why(self):
         for status in native.Status:
             with self.subTest(status.name):
-                text = str(error_of(status, "get b'k'"))
-                self.assertRegex(text, "^get b'k': [a-z]")
+                text = str(error_of(status, "get"))
+                self.assertRegex(text, "^get: [a-z]")
                 self.assertNotIn("unknown status", text)
-        self.assertEqual(str(error_of(Status.RETRY, "get b'k'")),
-                         "get b'k': the server asked to try later until the time-out passed. Nothing was changed. Try again later")
+        self.assertEqual(str(error_of(Status.RETRY, "get")),
+                         "get: the server asked to try later until the time-out passed. Nothing was changed. Try again later")
         self.assertIn("passed. Some are gone. Try again", str(error_of(Status.RETRY, "remove_all", "Some are gone")))
 
     def test_of_many_failures_an_unknown_outcome_is_raised_first(self):
@@ -133,7 +133,7 @@ class Errors(unittest.TestCase):
         self.assertIsNone(failure_of([b"v", None]))
 
     def test_errors_can_be_sent_to_other_processes(self):
-        error = error_of(Status.UNKNOWN, "set b'k'")
+        error = error_of(Status.UNKNOWN, "set")
         copy = pickle.loads(pickle.dumps(error))
         self.assertEqual((type(copy), str(copy)), (type(error), str(error)))
 
