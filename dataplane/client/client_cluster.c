@@ -7,6 +7,8 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "dataplane/wire/wire_hello.h"
+
 /* A handle that leaves the fetch of a ticket to another looks at it at least this often. */
 #define PAUSE_US_MAX 128000u
 /* A handle takes over no older silence from others, because the cluster may have recovered unnoticed.
@@ -219,7 +221,8 @@ bool client_cluster_log_in(struct godwit_cluster *cluster, struct client_login *
 					    login->fetched_us == shared->fetched_us))
 		client_login_doubt(shared);
 	is_of_another = shared->status == GODWIT_BUSY && now_us < shared->fetch_us;
-	shared->cluster_tag = cluster->tag;
+	shared->cluster_tag =
+		cluster->tag != WIRE_CLUSTER_UNTOLD ? cluster->tag : cluster->chosen_tag;
 	client_login_tick(shared, now_us);
 	/* A node may have joined while that fetch was under way. */
 	if (cluster->has_new_node)

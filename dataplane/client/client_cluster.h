@@ -46,6 +46,8 @@ struct godwit_cluster {
 	_Atomic uint32_t tag;
 	/* This is the last value of 'tag' whose cluster has granted a session. */
 	_Atomic uint32_t granted_tag;
+	/* While 'tag' is untold, logins want this cluster, which has won at the given addresses. */
+	_Atomic uint32_t chosen_tag;
 	/* The cluster has last answered a handle at about this time. */
 	_Atomic uint64_t served_us;
 	/* A handle has last failed to open at this time. */

@@ -254,10 +254,14 @@ uint64_t client_handshake_due_us(const struct godwit *client, const struct clien
 {
 	const struct client_pace *pace = &session->pace;
 	uint32_t losses = session->hello_count ? session->hello_count - 1 : 0;
+	const uint64_t choice_us = client->known.choice.due_us;
+	const uint64_t due_us =
+		session->hello_sent_us +
+		MIN(client_pace_patience_us(pace, losses),
+		    MAX(pace->patience_us_min, client_call_us(client) / CLIENT_TRANSMISSIONS_MIN));
 
-	return session->hello_sent_us +
-	       MIN(client_pace_patience_us(pace, losses),
-		   MAX(pace->patience_us_min, client_call_us(client) / CLIENT_TRANSMISSIONS_MIN));
+	/* A new client takes its cluster at the first answer after its wait for silent addresses. */
+	return session->hello_sent_us < choice_us ? MIN(due_us, choice_us) : due_us;
 }
 
 /* An address whose operations another session carries is greeted only now and then. But a search greets

@@ -8,10 +8,12 @@
 #include "dataplane/client/client.h"
 #include "dataplane/client/client_handshake.h"
 
-/* Another cluster at a given address is taken after the own one has been silent for this long. */
+/* A successor is taken after the own cluster has been silent for this long. */
 #define SILENCE_US 1000000u
-/* It takes this long if both have run at the same time, and the seeds have no host name. */
-#define RIVAL_SILENCE_US 10000000u
+/* It takes this long if the client was given only one node's address, and sees no other stranger. */
+#define LONE_SILENCE_US 10000000u
+/* A new client waits at most this long for given addresses that could outvote the first answer. */
+#define CHOICE_US 200000u
 
 /* ---- following the record ---- */
 
@@ -40,11 +42,12 @@ static void follow_tag(struct godwit *client)
 				outdate(client, at);
 		}
 	}
+	known->strangers = (struct client_strangers){ .last_us = 0 };
+	known->choice = (struct client_choice){ .last_us = 0 };
 	if (!is_change)
 		return;
 	known->changed_us = client->now_us;
 	known->has_news = false;
-	known->strangers = (struct client_strangers){ .last_us = 0 };
 	client_map_want_anew(client, NULL);
 }
 
@@ -123,11 +126,50 @@ static struct node_address first_port_of(const struct client_session *session,
 				  (uint16_t)(session->address.port - reply->worker_index));
 }
 
+/* Returns the time after which a node that is greeted again and again counts as silent. */
+static uint64_t pause_us_of(const struct client_session *session)
+{
+	return 2 * client_pace_patience_us(&session->pace, UINT32_MAX);
+}
+
+/* Any port of a node also votes for the first one, which is the one that applications give. */
+static void note_vote(struct godwit *client, const struct client_session *session, uint32_t tag,
+		      const struct wire_hello_reply *reply)
+{
+	struct client_vote vote = { .address = session->address,
+				    .tag = tag,
+				    .boot_id = reply->boot_id,
+				    .until_us = client->now_us + pause_us_of(session) };
+
+	client_votes_note(&client->known.votes, &client->seeds, vote);
+	vote.address = first_port_of(session, reply);
+	client_votes_note(&client->known.votes, &client->seeds, vote);
+}
+
+/* Greets all given addresses at once, unless the handle is not looking for a map. */
+static void ask_for_votes(struct godwit *client)
+{
+	if (!client->fetch.is_wanted)
+		return;
+	for (uint32_t i = 0; i < client->seeds.address_count; i++) {
+		struct client_session *session =
+			client_session_find(client, client->seeds.addresses[i]);
+
+		if (session && session->state == CLIENT_SESSION_OPEN) {
+			/* The node that has granted this session may have been replaced since. */
+			client_session_ask_features(client, session);
+		} else if (session) {
+			session->is_wanted = true;
+			client_session_start(client, session);
+		}
+	}
+}
+
 /* Behind NAT, a node answers at another address than that of the map, which the reply then names. */
 static void note_stranger(struct godwit *client, const struct client_session *session,
 			  const struct wire_hello_reply *reply)
 {
-	const uint64_t pause_us = 2 * client_pace_patience_us(&session->pace, UINT32_MAX);
+	const uint64_t pause_us = pause_us_of(session);
 	const struct node_address first = first_port_of(session, reply);
 	struct client_known *known = &client->known;
 	struct client_strangers *strangers = &known->strangers;
@@ -164,22 +206,18 @@ static bool are_all_replaced(const struct client_known *known)
 }
 
 /* A short call adds to the silence of earlier calls, but the own cluster gets half of it to answer. */
-static bool is_silent_enough(const struct godwit *client, const struct wire_hello_reply *reply)
+static bool is_silent_enough(const struct godwit *client)
 {
-	const struct client_known *known = &client->known;
-	const bool is_younger =
-		known->cluster->served_us + reply->uptime_ms * UINT64_C(1000) <= client->now_us;
-	const uint64_t silence_us =
-		is_younger || client->seeds.has_names ? SILENCE_US : RIVAL_SILENCE_US;
+	const struct client_strangers *strangers = &client->known.strangers;
 
-	return known->strangers.silence.sum_us >= silence_us &&
-	       client->now_us >=
-		       known->strangers.asking_us + MIN(SILENCE_US, client_call_us(client) / 2);
+	return strangers->silence.sum_us >= SILENCE_US &&
+	       client->now_us >= strangers->asking_us + MIN(SILENCE_US, client_call_us(client) / 2);
 }
 
-/* A name counts only with the addresses that it has had since the strangers began to answer. */
-static bool is_given(struct godwit *client, const struct client_session *session,
-		     const struct wire_hello_reply *reply)
+/* A name counts only with the addresses that it has had since the strangers began to answer. Looks
+ * the names up if they are older, and returns whether they are that new now.
+ */
+static bool renew_names(struct godwit *client)
 {
 	const uint64_t since_us = client->known.strangers.silence.first_us;
 	struct client_seeds *seeds = &client->seeds;
@@ -189,8 +227,69 @@ static bool is_given(struct godwit *client, const struct client_session *session
 		client_seeds_look_up(seeds, &client->world, true);
 		client_now_us(client);
 	}
-	return client_seeds_have(seeds, session->address, since_us) ||
-	       client_seeds_have(seeds, first_port_of(session, reply), since_us);
+	return !seeds->has_names || seeds->found_us >= since_us;
+}
+
+/* One reused address is a majority if no other was given. Only a longer wait then keeps a pause of
+ * the own cluster from sending writes there. A name needs none, because it follows its cluster.
+ */
+static bool may_be_reused_address(const struct godwit *client, struct client_tally tally)
+{
+	const struct client_strangers *strangers = &client->known.strangers;
+
+	return tally.in_favor == 1 && !client->seeds.has_names &&
+	       __builtin_popcountll(strangers->replaced) <= 1 &&
+	       strangers->silence.sum_us < LONE_SILENCE_US;
+}
+
+/* Returns whether the own cluster is silent, and the one with this tag answers at more than half of
+ * the given addresses. Asks for further votes if only those are missing.
+ */
+static bool is_successor(struct godwit *client, uint32_t tag)
+{
+	const bool has_ended = are_all_replaced(&client->known);
+	struct client_tally tally;
+
+	if (!(has_ended || is_silent_enough(client)) || !renew_names(client))
+		return false;
+	tally = client_votes_count(&client->known.votes, &client->seeds, tag, client->now_us);
+	if (client_tally_is_majority(tally))
+		return has_ended || !may_be_reused_address(client, tally);
+	ask_for_votes(client);
+	return false;
+}
+
+/* Returns whether a client without a cluster may open a session at the node of 'reply'. That node's
+ * cluster needs more than half of the given addresses, or after a wait, of those that answer. A
+ * node that is no member yet must not end the search while a member may still answer.
+ */
+static bool wins_first_choice(struct godwit *client, const struct client_session *session,
+			      uint32_t tag, const struct wire_hello_reply *reply)
+{
+	const struct client_tally tally =
+		client_votes_count(&client->known.votes, &client->seeds, tag, client->now_us);
+	const bool is_member = tag > WIRE_CLUSTER_NONE_YET;
+	struct client_known *known = &client->known;
+	struct client_choice *choice = &known->choice;
+
+	if (tally.total <= 1)
+		return true;
+	if (choice->last_us == 0 || client->now_us > choice->last_us + pause_us_of(session))
+		choice->due_us = client->now_us + MIN(CHOICE_US, client_call_us(client) / 4);
+	choice->last_us = client->now_us;
+	if (is_member && tally.against > 0 && tally.against >= tally.in_favor) {
+		known->strangers.last_us = client->now_us;
+		known->strangers.address = first_port_of(session, reply);
+	} else if (client->now_us >= choice->due_us ||
+		   (is_member ? client_tally_is_majority(tally) : tally.in_favor >= tally.total)) {
+		if (is_member)
+			known->cluster->chosen_tag = tag;
+		/* The nodes whose answers came too early are greeted again at once. */
+		choice->due_us = MIN(choice->due_us, client->now_us);
+		return true;
+	}
+	ask_for_votes(client);
+	return false;
 }
 
 bool client_known_admits(struct godwit *client, struct client_session *session, uint32_t tag,
@@ -199,8 +298,11 @@ bool client_known_admits(struct godwit *client, struct client_session *session, 
 	struct client_known *known = &client->known;
 
 	follow_tag(client);
+	note_vote(client, session, tag, reply);
+	/* A session that is being proved has won before. Its login may have outlasted the votes. */
 	if (known->tag == WIRE_CLUSTER_UNTOLD)
-		return true;
+		return session->state == CLIENT_SESSION_PROVING ||
+		       wins_first_choice(client, session, tag, reply);
 	if (tag <= WIRE_CLUSTER_NONE_YET)
 		return false;
 	/* A change is final only with a session, because the other cluster may refuse the client. */
@@ -208,8 +310,7 @@ bool client_known_admits(struct godwit *client, struct client_session *session, 
 		propose(client, tag);
 	} else if (tag != known->tag) {
 		note_stranger(client, session, reply);
-		if ((are_all_replaced(known) || is_silent_enough(client, reply)) &&
-		    is_given(client, session, reply))
+		if (is_successor(client, tag))
 			propose(client, tag);
 	}
 	if (tag == known->tag)

@@ -7,6 +7,7 @@
 #define DATAPLANE_CLIENT_CLIENT_KNOWN_H
 
 #include "dataplane/client/client_cluster.h"
+#include "dataplane/client/client_votes.h"
 #include "dataplane/wire/wire_hello.h"
 
 /* A handle tells the record of its cluster's answers at most once in this time. */
@@ -25,6 +26,14 @@ struct client_strangers {
 	struct node_address address;
 };
 
+/* This describes the search of a client that has no cluster yet. */
+struct client_choice {
+	/* A node has last answered at this time. */
+	uint64_t last_us;
+	/* From this time on, the handle no longer waits for the given addresses that are silent. */
+	uint64_t due_us;
+};
+
 struct client_known {
 	/* The handle holds a reference to this record. The next three fields are copies from it. */
 	struct godwit_cluster *cluster;
@@ -38,6 +47,8 @@ struct client_known {
 	/* The handle has last changed to another cluster at this time, or never if it is 0. */
 	uint64_t changed_us;
 	struct client_strangers strangers;
+	struct client_choice choice;
+	struct client_votes votes;
 };
 
 /* Returns whether client_known_tick() has anything to do. */

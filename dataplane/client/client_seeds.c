@@ -3,6 +3,7 @@
 #include "dataplane/client/client_seeds.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "dataplane/wire/wire_text_value.h"
 
@@ -25,13 +26,25 @@ bool client_seeds_read(struct client_seeds *seeds, const char *text, uint16_t po
 	return true;
 }
 
-static void add(struct client_seeds *seeds, struct node_address address)
+/* Adds the addresses of one seed, except those that an earlier one has had. */
+static void add(struct client_seeds *seeds, const struct node_address *hosts, size_t count,
+		uint16_t port)
 {
-	for (uint32_t i = 0; i < seeds->address_count; i++)
-		if (node_address_equals(&seeds->addresses[i], &address))
-			return;
-	if (seeds->address_count < CLIENT_SEED_ADDRESS_COUNT_MAX)
+	uint32_t ipv4_count = 0, ipv6_count = 0;
+
+	for (size_t i = 0; i < count && seeds->address_count < CLIENT_SEED_ADDRESS_COUNT_MAX; i++) {
+		const struct node_address address = node_address_of_ip(hosts[i].ip, port);
+
+		if (client_seeds_have(seeds, address))
+			continue;
 		seeds->addresses[seeds->address_count++] = address;
+		if (node_address_is_ipv4(&address))
+			ipv4_count++;
+		else
+			ipv6_count++;
+	}
+	seeds->unresolved_count += count == 0;
+	seeds->dual_stack_count += MIN(ipv4_count, ipv6_count);
 }
 
 void client_seeds_look_up(struct client_seeds *seeds, const struct client_world *world,
@@ -52,24 +65,24 @@ void client_seeds_look_up(struct client_seeds *seeds, const struct client_world 
 			count = world->look_up(world->context, seed->host, is_brief, hosts,
 					       CLIENT_SEED_ADDRESS_COUNT_MAX);
 		}
-		for (size_t k = 0; k < count; k++)
-			add(&found, node_address_of_ip(hosts[k].ip, seed->port));
+		add(&found, hosts, count, seed->port);
 	}
 	end_us = world->now_us(world->context);
 	if (found.address_count) {
 		seeds->found_us = end_us;
 		memcpy(seeds->addresses, found.addresses, sizeof(seeds->addresses));
 		seeds->address_count = found.address_count;
+		seeds->unresolved_count = found.unresolved_count;
+		seeds->dual_stack_count = found.dual_stack_count;
 	}
 	seeds->look_up_after_us = end_us + PAUSE_US + PAUSE_FACTOR * (end_us - start_us);
 }
 
-bool client_seeds_have(const struct client_seeds *seeds, struct node_address address,
-		       uint64_t since_us)
+bool client_seeds_have(const struct client_seeds *seeds, struct node_address address)
 {
 	for (uint32_t i = 0; i < seeds->address_count; i++) {
 		if (node_address_equals(&seeds->addresses[i], &address))
-			return !seeds->has_names || seeds->found_us >= since_us;
+			return true;
 	}
 	return false;
 }

@@ -27,6 +27,12 @@ struct client_seeds {
 	bool has_names;
 	struct node_address addresses[CLIENT_SEED_ADDRESS_COUNT_MAX];
 	uint32_t address_count;
+	/* So many names had no address at the last look-up. Each stands for a silent node. */
+	uint32_t unresolved_count;
+	/* So many pairs of an IPv4 and an IPv6 address have one name. A pair stands for one node,
+	 * which may listen at only one of the two, as is usual for "localhost".
+	 */
+	uint32_t dual_stack_count;
 	/* The servers' host names are not resolved again before this time. */
 	uint64_t look_up_after_us;
 	/* The last look-up that found an address ended at this time. */
@@ -44,9 +50,8 @@ bool client_seeds_read(struct client_seeds *seeds, const char *text, uint16_t po
 void client_seeds_look_up(struct client_seeds *seeds, const struct client_world *world,
 			  bool is_brief);
 
-/* Returns whether the application has given 'address', or a name that had it at 'since_us' or later. */
-bool client_seeds_have(const struct client_seeds *seeds, struct node_address address,
-		       uint64_t since_us);
+/* Returns whether the application has given 'address', or a name that had it at the last look-up. */
+bool client_seeds_have(const struct client_seeds *seeds, struct node_address address);
 
 /* Returns whether a configured server has an IPv6 address, or a name that may get one. Call
  * client_seeds_look_up() first.

@@ -151,8 +151,9 @@ struct godwit_options {
  * DNS server that does not answer. Addresses and names in /etc/hosts never block. A name that has no
  * address yet is tried again until connect_timeout_ms has passed.
  *
- * The seeds only serve to find a cluster. The handle then stays with it, and ignores nodes of other clusters. It takes another one only
- * at a seed, and only when its own has stopped answering, so it finds a cluster that was created anew.
+ * The seeds only serve to find a cluster. If they answer for different ones, the handle takes that of more than half of those that
+ * answer, or none. It then stays with its cluster, and ignores nodes of others. It takes another one only while its own is silent and
+ * the other answers at more than half of the seeds, so it finds a cluster that was created anew.
  *
  * GODWIT_OK: close '*client' with godwit_close(). Otherwise it is NULL: GODWIT_INVALID_ARGUMENT
  * (seeds or options, or no name has an address), GODWIT_NO_SERVER (no node answered within

@@ -689,7 +689,15 @@ static size_t world_look_up(void *context, const char *host, bool is_brief,
 	uint32_t last = FAKE_NAME_MAX - 1;
 	uint32_t node = fake->names[fake->names_asked < last ? fake->names_asked : last];
 
-	(void)host, (void)room;
+	if (fake->nodes_of) {
+		size_t count = 0;
+
+		for (node = 0; node < fake->node_count && count < room; node++) {
+			if (fake->nodes_of(host) >> node & 1)
+				hosts[count++] = node_address_ipv4(INADDR_LOOPBACK + node, 0);
+		}
+		return count;
+	}
 	CU_ASSERT_EQUAL(is_brief, fake->names_asked > 0);
 	fake->names_asked++;
 	*hosts = node_address_ipv4(INADDR_LOOPBACK + node, 0);

@@ -16,7 +16,7 @@
  * world. So a test runs the same way on a machine of any speed.
  */
 
-#define FAKE_NODE_MAX 3u
+#define FAKE_NODE_MAX 16u
 #define FAKE_WORKER_MAX 4u
 #define FAKE_ITEM_MAX 4096u
 #define FAKE_VALUE_MAX 1200u
@@ -90,6 +90,8 @@ struct fake_server {
 	/* Of the first FAKE_NAME_MAX calls to look a name up: the node that it names, FAKE_NO_NODE = none. */
 	uint32_t names[FAKE_NAME_MAX];
 	uint32_t names_asked;
+	/* If this is set, it returns the nodes of a name instead, a bit each. */
+	uint32_t (*nodes_of)(const char *host);
 	const char *seeds; /* instead of the first node's address */
 
 	bool forwards;       /* each node answers for the keys of all */

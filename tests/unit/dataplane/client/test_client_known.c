@@ -3,21 +3,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "tests/unit/dataplane/client/fake_server.h"
+#include "tests/unit/dataplane/client/fake_strangers.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_login.h"
 
 #define PARTITIONS 6u
-#define SECOND_US UINT64_C(1000000)
-#define OTHER wire_cluster_tag(2)
-
-static enum godwit_status set_in(struct fake_server *fake, uint32_t partition)
-{
-	char key[16];
-	const size_t size = fake_server_key_in(fake, partition, 0, key);
-
-	return godwit_set(fake->client, key, size, "v", 1, GODWIT_NO_TTL, NULL);
-}
 
 /* Only node 0 is given. The handle has a session at each port, and has then been idle for a minute. */
 static struct fake_server *open_used(uint32_t node_count, uint32_t timeout_ms, const char *name)
@@ -36,39 +26,6 @@ static struct fake_server *open_used(uint32_t node_count, uint32_t timeout_ms, c
 		CU_ASSERT_EQUAL(set_in(fake, p), GODWIT_OK);
 	fake->now_us += 60 * SECOND_US;
 	return fake;
-}
-
-/* Another process answers at the node's address, and would execute anything. */
-static void replace(struct fake_server *fake, uint32_t node, uint32_t tag)
-{
-	fake->cluster_tags[node] = tag;
-	fake->forwards = true;
-	for (uint32_t i = 0; i < fake->port_count; i++) {
-		if (fake->ports[i].node == node) {
-			fake->ports[i].token = 0;
-			fake->ports[i].requests = 0;
-		}
-	}
-}
-
-static void set_dead(struct fake_server *fake, uint32_t node, bool is_dead)
-{
-	for (uint32_t i = 0; i < fake->port_count; i++) {
-		if (fake->ports[i].node == node)
-			fake->ports[i].is_dead = is_dead;
-	}
-}
-
-static void give_all_to(struct fake_server *fake, uint16_t node)
-{
-	for (uint32_t p = 0; p < fake->partition_count; p++)
-		fake->owners[p] = node;
-	fake->map_version++;
-}
-
-static uint64_t requests_at(const struct fake_server *fake, uint32_t node)
-{
-	return fake->ports[2 * node].requests + fake->ports[2 * node + 1].requests;
 }
 
 /* ---- strangers ---- */
@@ -130,6 +87,20 @@ static void a_pause_of_the_own_cluster_does_not_lead_to_a_rival(void)
 	give_all_to(fake, 1);
 	set_dead(fake, 1, false);
 	CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_OK);
+	CU_ASSERT_EQUAL(requests_at(fake, 0), 0);
+	fake_server_destroy(fake);
+}
+
+static void a_short_cut_does_not_lead_to_a_stranger_that_starts_meanwhile(void)
+{
+	struct fake_server *fake = open_used(3, 0, NULL);
+
+	fake->started_us = fake->now_us;
+	replace(fake, 0, OTHER);
+	set_dead(fake, 1, true);
+	set_dead(fake, 2, true);
+	for (uint32_t i = 0; i < 8; i++)
+		CU_ASSERT_EQUAL(set_in(fake, 0), GODWIT_NO_SERVER);
 	CU_ASSERT_EQUAL(requests_at(fake, 0), 0);
 	fake_server_destroy(fake);
 }
@@ -231,20 +202,6 @@ static struct fake_server *create_anew(uint32_t node_count, uint32_t timeout_ms,
 	return fake;
 }
 
-/* Returns how long it took until a write succeeded. */
-static uint64_t write_until_done(struct fake_server *fake, uint32_t partition, uint64_t pause_us)
-{
-	const uint64_t start_us = fake->now_us;
-	enum godwit_status status;
-
-	for (uint32_t i = 0; (status = set_in(fake, partition)) != GODWIT_OK && i < 100; i++) {
-		CU_ASSERT(status == GODWIT_NO_SERVER || status == GODWIT_TIMEOUT);
-		fake->now_us += pause_us;
-	}
-	CU_ASSERT_EQUAL(status, GODWIT_OK);
-	return fake->now_us - start_us;
-}
-
 static void a_restarted_single_node_is_found_at_once(void)
 {
 	for (uint32_t p = 0; p < 2; p++) {
@@ -330,25 +287,6 @@ static void rare_calls_find_their_cluster_at_a_new_address_of_the_name(void)
 		CU_ASSERT(failures <= 3);
 		fake_server_destroy(fake);
 	}
-}
-
-/* Opens a handle of the same cluster, and lets it write once. */
-static bool writes_by_new_handle(struct fake_server *fake, uint32_t connect_timeout_ms)
-{
-	struct godwit_options options = GODWIT_OPTIONS_INIT;
-	struct godwit *kept = fake->client;
-	bool has_written;
-
-	options.connect_timeout_ms = connect_timeout_ms;
-	fake->client = NULL;
-	fake_server_turn(fake);
-	fake->received = fake->sent = 0;
-	has_written = client_open_in(&fake->client, kept->known.cluster, &options, &kept->world) ==
-			      GODWIT_OK &&
-		      set_in(fake, 0) == GODWIT_OK;
-	godwit_close(fake->client);
-	fake->client = kept;
-	return has_written;
 }
 
 static void short_lived_handles_find_a_new_cluster_together(void)
@@ -440,7 +378,7 @@ static void short_lived_handles_greet_all_seeds(void)
 	}
 }
 
-/* Each handle lives for 3 s, and a stranger that ran beside the cluster is taken after 10 s. */
+/* Each handle lives for 3 s, and a lone stranger at the only given address is taken after 10 s. */
 static void handles_that_open_a_minute_apart_add_up_their_silence(void)
 {
 	struct fake_server *fake = open_used(3, 0, NULL);
@@ -738,21 +676,6 @@ static void timeouts_begin_no_search_while_replies_come_too_late(void)
 	fake_server_destroy(fake);
 }
 
-static void the_first_cluster_that_grants_a_session_is_kept(void)
-{
-	struct fake_server *fake = fake_server_create(2, 1, 8);
-	char seeds[64];
-
-	snprintf(seeds, sizeof(seeds), "127.0.0.1:%u,127.0.0.2:%u", fake->base_port,
-		 fake->base_port);
-	fake->seeds = seeds;
-	fake->cluster_tags[1] = OTHER;
-	give_all_to(fake, 0);
-	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, NULL), GODWIT_OK);
-	CU_ASSERT_EQUAL(fake->client->known.tag, fake->cluster_tags[0]);
-	fake_server_destroy(fake);
-}
-
 /* The idle handle knows only node 0, and another thread has the record's lock during its call. */
 static void a_handle_that_is_behind_the_record_does_not_change_the_cluster(void)
 {
@@ -841,6 +764,7 @@ int main(void)
 		UNIT_TEST(a_node_that_may_join_any_cluster_gets_no_request),
 		UNIT_TEST(a_stranger_is_silence_and_is_named),
 		UNIT_TEST(a_pause_of_the_own_cluster_does_not_lead_to_a_rival),
+		UNIT_TEST(a_short_cut_does_not_lead_to_a_stranger_that_starts_meanwhile),
 		UNIT_TEST(an_idle_hour_is_no_silence),
 		UNIT_TEST(two_short_outages_do_not_add_up_with_the_time_between),
 		UNIT_TEST(an_old_address_of_a_name_is_not_given),
@@ -870,7 +794,6 @@ int main(void)
 		UNIT_TEST(short_calls_follow_another_handle_to_new_hosts),
 		UNIT_TEST(a_new_handle_asks_only_one_of_its_seeds_for_the_map),
 		UNIT_TEST(timeouts_begin_no_search_while_replies_come_too_late),
-		UNIT_TEST(the_first_cluster_that_grants_a_session_is_kept),
 		UNIT_TEST(a_handle_that_is_behind_the_record_does_not_change_the_cluster),
 		UNIT_TEST(a_new_handle_seldom_wakes_while_its_handshake_is_slow),
 		UNIT_TEST(a_user_is_denied_only_when_a_second_ticket_is_refused),
