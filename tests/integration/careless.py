@@ -5,9 +5,11 @@
 
 The node has its usual ports. With the FOLDER of 'godwitctl secure init', all clients use TLS and log in as its admin.
 The seconds begin when all careless clients have connected, and the well-behaved ones are measured from the start. A careless client whose
-connection is closed connects again. A small request also counts as failed if it takes over a second, times TIME_FACTOR.
+connection is closed connects again. A small request also counts as failed if it takes over a second, times TIME_FACTOR. The
+failures are also counted by their reasons: "late", "full" for a write that a full store has refused, or the beginning of a wrong reply.
+WITHOUT_MEMCACHED=1 says that the node has no memcached port, like a store from 'godwitctl init'.
 """
-import contextlib
+import collections
 import dataclasses
 import http.client
 import itertools
@@ -36,9 +38,10 @@ HEADERS = {"Host": HOST} | ({"Authorization": f"Bearer {SECRET.decode()}"} if TL
 PROCESSES = multiprocessing.get_context("fork")
 OVER = PROCESSES.Event()
 STARVED_S = float(os.environ.get("TIME_FACTOR", "1"))
+HAS_MEMCACHED = not os.environ.get("WITHOUT_MEMCACHED")
 CONNECTING_S_MAX = 30
 OK = b"+OK\r\n"
-LARGE, MEDIUM = b"l" * (1 << 20), b"m" * 100_000
+LARGE, MEDIUM, SMALL = b"l" * (1 << 20), b"m" * 100_000, b"s" * 100
 LARGE_COUNT = 20
 TICK_S = 0.1
 CONNECTS_PER_TICK = 300
@@ -85,6 +88,7 @@ KINDS: dict[str, Callable[[], Kind]] = {
     "patterns": lambda: Kind(RESP, [encode(["KEYS", "*[" + "z" * 480 + "]"])], repeats=True),
     "idle": lambda: Kind(RESP, [b"PING\r\n"]),
     "uploads": lambda: Kind(HTTP, [by_http("PUT", "a", LARGE)[:-1000]]),
+    "unfinished_heads": lambda: Kind(HTTP, [b"GET / HTTP/1.1\r\nLong: " + b"h" * 16000]),
     "stalled_http": lambda: Kind(HTTP, [by_http("GET", "medium") * 50], read_size=0),
     "writers_http": lambda: Kind(HTTP, [by_http("PUT", f"w{key}", MEDIUM) for key in range(50)], repeats=True),
 }
@@ -181,9 +185,16 @@ def be_careless(name: str, count: int, seconds: float) -> dict[str, int]:
     return crowd.counts
 
 
-def is_in_memcached(link: Link, key: str, value: bytes) -> bool:
+def fault_of(reply: bytes, expected: bytes) -> str:
+    """Returns why the request has failed, or nothing."""
+    if reply == expected:
+        return ""
+    return "full" if b"-OOM " in reply or reply.startswith(b"507 ") else repr(reply[:60])
+
+
+def read_by_memcached(link: Link, key: str, value: bytes) -> str:
     link.socket.sendall(b"mg %s v\r\n" % key.encode())
-    return link.read() == b"VA %d\r\n" % len(value) and link.read() == value + b"\r\n"
+    return fault_of(link.read(), b"VA %d\r\n" % len(value)) or fault_of(link.read(), value + b"\r\n")
 
 
 def link_to(port: int) -> Link:
@@ -194,46 +205,63 @@ def link_to(port: int) -> Link:
     return link
 
 
-def http_requests() -> Iterator[bool]:
+def http_requests() -> Iterator[str]:
     client = http.client.HTTPSConnection(HOST, HTTP, timeout=60, context=TLS) if TLS else http.client.HTTPConnection(HOST, HTTP, 60)
+
+    def ask(method: str, number: int, body: bytes | None) -> bytes:
+        client.request(method, f"/v1/items/web{number}", body, HEADERS)
+        reply = client.getresponse()
+        return b"%d %s" % (reply.status, reply.read())
+
     for number in itertools.cycle(range(100)):
-        for method, body in ("PUT", b"mine"), ("GET", None):
-            client.request(method, f"/v1/items/web{number}", body, HEADERS)
-            reply = client.getresponse()
-            yield (reply.read() == b"mine" or method == "PUT") and reply.status == 200
+        yield (fault := fault_of(ask("PUT", number, b"mine")[:4], b"200 "))
+        if not fault:
+            yield fault_of(ask("GET", number, None), b"200 mine")
 
 
-def small_requests() -> Iterator[bool]:
-    link, memcached = link_to(RESP), link_to(MEMCACHED)
+def small_requests() -> Iterator[str]:
+    link, memcached = link_to(RESP), link_to(MEMCACHED) if HAS_MEMCACHED else None
     for key in itertools.cycle(f"good{number}" for number in range(100)):
-        yield link.ask("SET", key, "mine") == OK
-        yield link.ask("GET", key) == b"$4\r\nmine\r\n"
-        yield is_in_memcached(memcached, key, b"mine")
-        yield link.ask_all([["MULTI"], ["EXISTS", key], ["EXPIRE", key, 100], ["EXEC"]])[-1] == b"*2\r\n:1\r\n:1\r\n"
-        yield link.ask("EVAL", RELEASE, 1, key, "mine") == b":1\r\n"
+        yield (fault := fault_of(link.ask("SET", key, "mine"), OK))
+        if fault:
+            yield fault_of(link.ask("GET", "small"), encode([SMALL])[4:])  # A full store still serves what it has.
+            continue
+        yield fault_of(link.ask("GET", key), b"$4\r\nmine\r\n")
+        if memcached:
+            yield read_by_memcached(memcached, key, b"mine")
+        yield fault_of(link.ask_all([["MULTI"], ["EXISTS", key], ["EXPIRE", key, 100], ["EXEC"]])[-1], b"*2\r\n:1\r\n:1\r\n")
+        yield fault_of(link.ask("EVAL", RELEASE, 1, key, "mine"), b":1\r\n")
 
 
-def medium_requests() -> Iterator[bool]:
-    link, memcached = link_to(RESP), link_to(MEMCACHED)
+def medium_requests() -> Iterator[str]:
+    link, memcached = link_to(RESP), link_to(MEMCACHED) if HAS_MEMCACHED else None
     for key in itertools.cycle(f"page{number}" for number in range(10)):
-        yield link.ask("SET", key, MEDIUM, "EX", 100) == OK
-        yield link.ask("GET", key) == encode([MEDIUM])[4:]
-        yield is_in_memcached(memcached, key, MEDIUM)
+        yield (fault := fault_of(link.ask("SET", key, MEDIUM, "EX", 100), OK))
+        if fault:
+            continue
+        yield fault_of(link.ask("GET", key), encode([MEDIUM])[4:])
+        if memcached:
+            yield read_by_memcached(memcached, key, MEDIUM)
 
 
-def behave(requests: Callable[[], Iterator[bool]], pause_s: float, limit_s: float) -> dict[str, float]:
-    results = requests()
+def behave(requests: Callable[[], Iterator[str]], pause_s: float, limit_s: float) -> dict[str, object]:
+    faults = requests()
     times_ms: list[float] = []
-    failed = 0
+    reasons: collections.Counter[str] = collections.Counter()
     while not OVER.is_set() or not times_ms:
         began = time.monotonic()
-        failed += 1
-        with contextlib.suppress(OSError):
-            failed -= next(results, False) and time.monotonic() - began < limit_s
-        times_ms.append(round((time.monotonic() - began) * 1000, 1))
+        try:
+            fault = next(faults)
+        except OSError as error:
+            fault, faults = repr(error), requests()
+        took_s = time.monotonic() - began
+        if fault or took_s >= limit_s:
+            reasons[fault or "late"] += 1
+        times_ms.append(round(took_s * 1000, 1))
         time.sleep(pause_s)
     times_ms.sort()
-    return {"requests": len(times_ms), "failed": failed, "p99_ms": times_ms[len(times_ms) * 99 // 100], "max_ms": times_ms[-1]}
+    return {"requests": len(times_ms), "failed": reasons.total(), "p99_ms": times_ms[len(times_ms) * 99 // 100], "max_ms": times_ms[-1],
+            "reasons": reasons}
 
 
 def main(name: str, count: str, seconds: str) -> None:
@@ -242,7 +270,7 @@ def main(name: str, count: str, seconds: str) -> None:
     if not link.number("EXISTS", "small"):
         assert all(link.ask("SET", f"large{number}", LARGE) == OK for number in range(LARGE_COUNT))
         assert link.ask("SET", "medium", MEDIUM) == OK
-        assert set(link.ask_all([["SET", f"{number:0240}", 1] for number in range(1000)] + [["SET", "small", "s" * 100]])) == {OK}
+        assert set(link.ask_all([["SET", f"{number:0240}", 1] for number in range(1000)] + [["SET", "small", SMALL]])) == {OK}
     with ProcessPoolExecutor(3, PROCESSES) as pool:
         good = {"small": pool.submit(behave, small_requests, 0.002, STARVED_S),
                 "http": pool.submit(behave, http_requests, 0.005, STARVED_S),

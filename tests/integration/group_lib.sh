@@ -66,13 +66,25 @@ data_mib() {
 # crowd KIND COUNT: those clients of careless.py come to the node a. On a busy machine they need several runs to connect so often.
 crowd() {
 	local connected=0 count
+	# The file of `godwitctl init` opens the memcached port only for a cache.
+	[ "${PRODUCTION_MODE:-store}" = cache ] || local -x WITHOUT_MEMCACHED=1
 	while [ $connected -lt "$2" ]; do
 		in_net hub python3 -B "$TOP/tests/integration/careless.py" "$1" "$2" 2 10.77.0.1 "$WORK/secrets" >"$WORK/output" 2>&1 || fail "careless.py $*"
 		echo "# $*: peak $(cat "$WORK/peak") MiB, $(cat "$WORK/output")"
+		cat "$WORK/output" >>"$WORK/crowds"
 		count=$(grep -oP '"connected": \K[0-9]+' "$WORK/output")
 		expect_at_most "clients that have connected in one run" $(($2 / 10)) "$count"
 		connected=$((connected + count))
 	done
+}
+
+# expect_probes_served [REASON...]: beside the crowds since the last call, requests of careless.py's well-behaved clients have failed
+# only for these reasons.
+expect_probes_served() {
+	local others
+	others=$(jq -sc --args '[.[] | .small, .http, .medium | .reasons | keys[]] - $ARGS.positional | unique' "$@" <"$WORK/crowds")
+	rm "$WORK/crowds"
+	expect_equal "reasons for which well-behaved clients have failed" "$others" '[]'
 }
 
 # burst COUNT [VALUE-SIZE GETS]

@@ -58,11 +58,14 @@ survive_everything() {
 	# The crowds write their keys while there is room.
 	burst 1
 	crowd stalled 10
+	expect_probes_served
 	keys $three fill "$1"
 	expect_at_most "MiB of data" "$2" "$(data_mib)"
 	ctl a snapshot save >"$WORK/output"
 	burst 1000
 	crowd stalled 1000
+	# A full store refuses new keys, and lets new clients wait while its memory is short.
+	expect_probes_served full late
 	keys $three overwrite
 	expect_no_kill a b c
 	node_kill c
