@@ -14,6 +14,7 @@
 #include "controlplane/config/options_gate.h"
 #include "controlplane/daemon/modules.h"
 #include "controlplane/util/tls_context.h"
+#include "dataplane/inspect/inspect_memory.h"
 
 #define SAMPLE_INTERVAL_MS 1000u
 
@@ -235,17 +236,17 @@ static void stop_inspection(struct daemon *daemon)
 
 /* Returns a server without routes, or NULL and the reason in 'error'. */
 static struct admin_http *listen_for_http(const struct daemon *daemon, struct event_base *base,
-					  const char *token_file, struct gate gate, char *error)
+					  bool is_stand_in, char *error)
 {
 	const struct node_address secure = daemon->options->admin_tls_listen;
 	const struct admin_http_options options = {
 		.address = daemon->options->admin_listen,
-		.token_file = token_file,
+		.token_file = is_stand_in ? "" : daemon->options->admin_token_file,
 		.log = daemon->log,
-		.gate = gate,
+		.gate = is_stand_in ? (struct gate){} : options_gate(daemon->options),
 		.value_size_max = daemon->options->storage_value_size_max,
 		.extra_memory = daemon->options->admin_extra_memory,
-		.has_memory_limit = daemon->options->node_memory_max != 0,
+		.has_memory_limit = is_stand_in || daemon->options->node_memory_max != 0,
 	};
 	struct admin_http *http = NULL;
 	int result = admin_http_create(&http, base, &options, error, ERROR_SIZE);
@@ -259,12 +260,14 @@ static struct admin_http *listen_for_http(const struct daemon *daemon, struct ev
 	return NULL;
 }
 
-/* It tells nothing that needs a token. If an address is in use, start_admin() says so. */
+/* The stand-in tells nothing that needs a token. It has no gauge, and runs while a snapshot may take
+ * all memory, so its pools are small. If an address is in use, start_admin() says so.
+ */
 static struct admin_http *listen_as_stand_in(void *daemon, struct event_base *base)
 {
 	char error[ERROR_SIZE];
 
-	return listen_for_http(daemon, base, "", (struct gate){}, error);
+	return listen_for_http(daemon, base, true, error);
 }
 
 static void stand_in(struct daemon *daemon, const char *phase)
@@ -306,9 +309,7 @@ static int start_admin(struct daemon *daemon, char *error)
 		return -1;
 	}
 	end_stand_in(daemon);
-	daemon->admin = listen_for_http(daemon, control_loop_base(daemon->loop),
-					daemon->options->admin_token_file,
-					options_gate(daemon->options), error);
+	daemon->admin = listen_for_http(daemon, control_loop_base(daemon->loop), false, error);
 	if (!daemon->admin) {
 		status_page_destroy(daemon->page);
 		daemon->page = NULL;
@@ -323,7 +324,9 @@ static int start_admin(struct daemon *daemon, char *error)
 	admin_http_add_routes(daemon->admin, migration_routes, &daemon->steering);
 	admin_http_add_raw_routes(daemon->admin, key_routes, &daemon->steering);
 	admin_http_add_raw_routes(daemon->admin, node_history_routes, &daemon->watches.history);
-	admin_http_set_lender(daemon->admin, (struct admin_lender){ borrow_for_http, daemon });
+	admin_http_set_lender(daemon->admin,
+			      (struct admin_lender){ borrow_for_http, daemon,
+						     dataplane_memory_gauge(daemon->dataplane) });
 	admin_http_set_page(daemon->admin, status_page_reply, daemon->page);
 	return 0;
 }

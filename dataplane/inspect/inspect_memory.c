@@ -48,6 +48,11 @@ struct memory_limit dataplane_memory_limit(const struct dataplane *dp)
 	return dp->gauge ? memory_gauge_limit(dp->gauge) : (struct memory_limit){ 0 };
 }
 
+struct memory_gauge *dataplane_memory_gauge(const struct dataplane *dp)
+{
+	return dp->gauge;
+}
+
 bool dataplane_is_memory_short(const struct dataplane *dp)
 {
 	return dp->gauge && memory_gauge_measure(dp->gauge).room_bytes < 0;

@@ -55,6 +55,9 @@ enum room_limit dataplane_find_limit(const struct dataplane *dataplane);
 /* Returns the limit of the whole process that the node is nearest to. Its size is 0 if none is known. */
 struct memory_limit dataplane_memory_limit(const struct dataplane *dataplane);
 
+/* Returns the gauge of these limits, which lives as long as the data plane, or NULL if none is known. */
+struct memory_gauge *dataplane_memory_gauge(const struct dataplane *dataplane);
+
 /* Measures whether the node is close to such a limit. Any thread but a worker may ask. */
 bool dataplane_is_memory_short(const struct dataplane *dataplane);
 

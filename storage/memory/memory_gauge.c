@@ -43,6 +43,8 @@
  */
 #define TRIM_MS 5000u
 #define TRIM_SIZE (8 * MIB)
+/* No trim is worth its cost before connections have freed so much. */
+#define FREED_SIZE_MIN (1u << 20)
 
 #define LOAD(field) __atomic_load_n(&(field), __ATOMIC_RELAXED)
 #define STORE(field, value) __atomic_store_n(&(field), value, __ATOMIC_RELAXED)
@@ -407,6 +409,15 @@ static void limit_growth(const struct memory_gauge *gauge, const struct bounds *
 void memory_gauge_note_freed(struct memory_gauge *gauge)
 {
 	STORE(gauge->has_freed, true);
+}
+
+void memory_gauge_note_held(struct memory_gauge *gauge, uint64_t *size_max, uint64_t size)
+{
+	if (size + FREED_SIZE_MIN <= *size_max) {
+		memory_gauge_note_freed(gauge);
+		*size_max = 0;
+	}
+	*size_max = MAX(*size_max, size);
 }
 
 static void trim_heap(struct memory_gauge *gauge, const struct item_memory *memory, uint64_t now_ms)

@@ -16,7 +16,8 @@
  * The limit is 95 % of what the kernel allows, and the ceiling 99 %. Of node.memory_max, both are
  * the whole. The housekeeper borrows from the items what they must not have. A cache pays that debt
  * by eviction, and a store refuses to grow until deletes have paid it. The margin takes what grows
- * meanwhile. When half of it is used, memory is short, and front_pressure.c slows clients down.
+ * meanwhile. When half of it is used, memory is short, and front_pressure.c slows clients down,
+ * and the pools of http_memory.h shrink.
  * Only the load of a snapshot and the items' overdraft may go on to the ceiling.
  * docs/decisions/0002-item-memory.md has the reasons.
  *
@@ -85,6 +86,11 @@ bool memory_gauge_is_ample(const struct memory_gauge *gauge);
 
 /* Says that connections have freed memory, which the heap may then give back to the kernel. */
 void memory_gauge_note_freed(struct memory_gauge *gauge);
+
+/* Says that the caller's connections hold 'size' bytes of the heap, and notes when they have freed
+ * much. '*size_max' is 0 at first, and only this function uses it.
+ */
+void memory_gauge_note_held(struct memory_gauge *gauge, uint64_t *size_max, uint64_t size);
 
 enum memory_limit_kind { LIMIT_OF_PROCESS, LIMIT_OF_GROUP, LIMIT_OF_MACHINE };
 

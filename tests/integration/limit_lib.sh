@@ -58,3 +58,8 @@ show_memory_as() {
 has_limit() {
 	grep 'keeps within a limit' "$(node_log a)" | tail -n 1 | grep -q "limit=container limit_mib=$1 "
 }
+
+# has_free_mib MIB: so much of the items' memory is free.
+has_free_mib() {
+	[ "$(in_net a curl -sf --max-time 10 127.0.0.1:7780/metrics | awk '/^godwit_memory_bytes.*"free"/ { printf "%d\n", $2 / 2 ^ 20 }')" -ge "$1" ]
+}

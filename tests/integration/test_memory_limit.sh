@@ -37,7 +37,7 @@ test_a_store_follows_a_limit_down_and_up() {
 	expect_full_at container "memory in its container"
 	group_limit a 256
 	wait_until 20 has_limit 243
-	sleep 3 # The items get memory back after two quiet seconds.
+	wait_until 20 has_free_mib 64
 	keys fill 4000
 	expect_at_most "further keys" $((held / 2)) "$KEYS"
 	keys verify
@@ -63,6 +63,29 @@ test_a_store_beyond_a_lowered_limit_keeps_its_items_and_serves() {
 	keys delete
 	keys fill 4000
 	expect_at_most "new keys after the deletes" 4000 "$KEYS"
+	keys verify
+}
+
+# flood_http KIND COUNT: those clients of careless.py come to the node, whose HTTP then has to refuse or close some of them.
+flood_http() {
+	in_net a env WITHOUT_MEMCACHED=1 python3 -B "$TOP/tests/integration/careless.py" "$1" "$2" 2 127.0.0.1 >"$WORK/output" 2>&1 || fail "careless.py $*"
+	echo "# $*: $(cat "$WORK/output")"
+	kill -0 "$(node_pid a)" || fail "the node has ended"
+	cat "$WORK/output" >>"$WORK/crowds"
+}
+
+# The node has no limit at its start, so the pools of HTTP have their full 128 MiB.
+test_a_full_store_survives_floods_on_http_under_a_limit_that_it_gets_later() {
+	limited_prepare
+	limited_start
+	flood_http uploads 1 # The crowd's keys are written while there is room.
+	group_limit a 160
+	wait_until 20 has_limit 152
+	keys fill 4000
+	flood_http uploads 100
+	flood_http unfinished_heads 4000
+	expect_probes_served full late
+	keys overwrite
 	keys verify
 }
 

@@ -29,10 +29,10 @@ enum admin_method {
 /* A request, borrowed for the time of the call. */
 struct admin_request {
 	enum admin_method method;
-	const char *path;   /* decoded, "/v1/partitions/7" */
-	size_t path_size;   /* bytes of 'path', which may hold zeros */
-	const char *rest;   /* what stands for the route's '*'; "" when it has none */
-	const json_t *body; /* an object; NULL = no body */
+	const char *path;        /* decoded, "/v1/partitions/7" */
+	size_t path_size;        /* bytes of 'path', which may hold zeros */
+	const char *rest;        /* what stands for the route's '*'; "" when it has none */
+	const json_t *body;      /* an object; NULL = no body */
 	const struct user *user; /* of users.file, who has logged in; NULL = nobody, or the token */
 	bool is_over_tls;
 	/* The method was HEAD, which routes take for GET. */
@@ -138,9 +138,9 @@ struct admin_http;
 
 struct admin_http_options {
 	struct node_address address; /* none: nothing is served in clear */
-	const char *token_file; /* "" = no token is asked for; outlives the server */
-	const struct log *log;  /* outlives the server */
-	struct gate gate;       /* says whether a request without a login is served */
+	const char *token_file;      /* "" = no token is asked for; outlives the server */
+	const struct log *log;       /* outlives the server */
+	struct gate gate;            /* says whether a request without a login is served */
 	size_t value_size_max; /* bytes of an item's value: a body may have as many, or ADMIN_BODY_SIZE_MIN */
 	uint64_t extra_memory; /* these two are for http_limits_of() */
 	bool has_memory_limit;
@@ -170,9 +170,12 @@ struct users;
 void admin_http_set_users(struct admin_http *http, const struct users *users);
 
 /* Gives the server more memory while it is busy. 'borrow' is called often, and returns the bytes that may be used now. */
+struct memory_gauge;
 struct admin_lender {
 	uint64_t (*borrow)(void *context, bool is_wanted);
 	void *context;
+	/* The server keeps within the room that this gauge finds. It outlives the server, and may be NULL. */
+	struct memory_gauge *gauge;
 };
 void admin_http_set_lender(struct admin_http *http, struct admin_lender lender);
 /* Returns how much to lend under that node.memory_max. */

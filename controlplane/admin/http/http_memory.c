@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Keeps two sums and a queue. The memory rule of the TCP ports cannot serve here, because it runs
- * on the workers and counts their operations.
- */
+/* Keeps two sums and a queue. */
 #include "controlplane/admin/http/http_memory.h"
 
 #include <assert.h>
@@ -28,21 +26,38 @@ struct http_limits http_limits_of(uint64_t body_size_max, uint64_t extra_size, b
 		is_limited ? LARGE_POOL_VALUES * body_size_max
 			   : MAX(UNLIMITED_POOL_VALUES * body_size_max, UNLIMITED_POOL_SIZE);
 
-	return (struct http_limits){ small + extra_size / 2, large + extra_size / 2,
-				     SMALL_VALUE_SIZE_MAX };
+	return (struct http_limits){ .small_size_max = small + extra_size / 2,
+				     .large_size_max = large + extra_size / 2,
+				     .small_value_size_max = SMALL_VALUE_SIZE_MAX,
+				     .small_size_min = SMALL_POOL_SIZE,
+				     .large_size_min = LARGE_POOL_VALUES * body_size_max,
+				     .extra_size = extra_size / 2 };
 }
 
 void http_memory_init(struct http_memory *memory, struct http_limits limits)
 {
-	*memory = (struct http_memory){ .limits = limits, .own_limits = limits };
+	*memory = (struct http_memory){ .limits = limits,
+					.own_limits = limits,
+					.reading = { .room_bytes = INT64_MAX } };
 	TAILQ_INIT(&memory->all);
 	TAILQ_INIT(&memory->line);
 }
 
-void http_memory_set_loan(struct http_memory *memory, uint64_t size)
+/* The sizes do not build on what the pools hold. The gauge does not see a body that has its share and
+ * has not arrived yet, so such a sum would grow with each reading.
+ */
+void http_memory_resize(struct http_memory *memory, uint64_t loan_size,
+			struct memory_reading reading)
 {
-	memory->limits.small_size_max = memory->own_limits.small_size_max + size / 2;
-	memory->limits.large_size_max = memory->own_limits.large_size_max + size / 2;
+	const struct http_limits *own = &memory->own_limits;
+	const uint64_t spare_size =
+		reading.room_bytes < 0 ? 0 : (uint64_t)reading.room_bytes / 2 + own->extra_size;
+
+	memory->reading = reading;
+	memory->limits.small_size_max =
+		MIN(own->small_size_max + loan_size / 2, own->small_size_min + spare_size);
+	memory->limits.large_size_max =
+		MIN(own->large_size_max + loan_size / 2, own->large_size_min + spare_size);
 }
 
 bool http_memory_wants_loan(const struct http_memory *memory)
@@ -111,13 +126,30 @@ void http_memory_release(struct http_memory *memory, struct http_share *share)
 	set_large(memory, share, 0);
 }
 
+static bool is_large_pool_overdrawn(const struct http_memory *memory)
+{
+	return memory->large_size > memory->limits.large_size_max;
+}
+
 void http_memory_hold_reply(struct http_memory *memory, struct http_share *share, uint64_t size)
 {
-	const bool has_room =
-		share->large_size > 0 ||
-		(TAILQ_EMPTY(&memory->line) && memory->large_size <= memory->limits.large_size_max);
+	const bool has_room = share->large_size > 0 ||
+			      (TAILQ_EMPTY(&memory->line) && !is_large_pool_overdrawn(memory));
 
 	set_large(memory, share, size > memory->limits.small_value_size_max && has_room ? size : 0);
+}
+
+/* Returns the holder of the large pool that has made no progress for longest, or NULL. */
+static struct http_share *find_slowest_holder(const struct http_memory *memory)
+{
+	struct http_share *share, *slowest = NULL;
+
+	TAILQ_FOREACH (share, &memory->all, among_all) {
+		if (share->large_size > 0 && share->standing != HTTP_WORKING &&
+		    (!slowest || share->progress_ms < slowest->progress_ms))
+			slowest = share;
+	}
+	return slowest;
 }
 
 /* If the modest connections exceed their reserve, the newest keep it. A probe is always new, and a crowd cannot stay new. */
@@ -127,7 +159,9 @@ struct http_share *http_memory_find_excess(const struct http_memory *memory, uin
 	uint64_t cost_max = 0, reserve_size = memory->limits.small_size_max / MODEST_SHARE;
 
 	if (memory->small_size <= memory->limits.small_size_max)
-		return NULL;
+		return memory->reading.over_bytes > 0 && is_large_pool_overdrawn(memory)
+			       ? find_slowest_holder(memory)
+			       : NULL;
 	for (share = TAILQ_LAST(&memory->all, http_share_list); share;
 	     share = TAILQ_PREV(share, http_share_list, among_all)) {
 		const uint64_t cost = share->small_size * (now_ms - share->progress_ms + 1) *
@@ -152,7 +186,9 @@ bool http_memory_is_in_the_way(const struct http_memory *memory, const struct ht
 {
 	const struct http_share *first = TAILQ_FIRST(&memory->line);
 	const bool is_crowded = first && now_ms >= first->asked_ms + HTTP_STALL_MS;
+	const bool is_needed =
+		first || (memory->reading.room_bytes < 0 && is_large_pool_overdrawn(memory));
 
-	return first && share->large_size > 0 && share->standing != HTTP_WORKING &&
+	return is_needed && share->large_size > 0 && share->standing != HTTP_WORKING &&
 	       now_ms >= share->progress_ms + (is_crowded ? HTTP_CROWDED_STALL_MS : HTTP_STALL_MS);
 }

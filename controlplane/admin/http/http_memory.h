@@ -7,6 +7,8 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "storage/memory/memory_gauge.h"
+
 /* There are two pools, so that large values never take what a probe or a small request needs.
  *
  *   small: connections, TLS, heads, what waits in their sockets, and small bodies and replies. Nobody waits for it. When it is overdrawn,
@@ -14,6 +16,11 @@
  *   large: the other bodies and replies. Each is reserved whole, in the order of asking, so no two halves wait for each other. While
  *          somebody waits, a holder gives way if it has made no progress for HTTP_STALL_MS. Once the first has waited that long,
  *          HTTP_CROWDED_STALL_MS is enough.
+ *
+ * Both pools follow the node's memory gauge, as the buffers of the TCP ports do. The memory plan reserves only their least sizes.
+ * Beyond those, each pool may take half of the room that the gauge still finds, so a flood stops growing while a part of that room
+ * is free. While memory is short, the pools have their least sizes. Stalled holders of an overdrawn large pool then give way although
+ * nobody waits, and beyond the node's limit all of its holders do.
  */
 #define HTTP_STALL_MS 2000u
 #define HTTP_CROWDED_STALL_MS 250u
@@ -23,6 +30,11 @@ struct http_limits {
 	uint64_t small_size_max;
 	uint64_t large_size_max;
 	uint64_t small_value_size_max; /* of one body or reply in the small pool */
+	/* The pools keep these sizes however short the node's memory is. */
+	uint64_t small_size_min;
+	uint64_t large_size_min;
+	/* The operator has given each pool so much more, which it keeps until memory is short. */
+	uint64_t extra_size;
 };
 
 /* Returns the limits of a node with that admin.extra_memory, which has a node.memory_max or not. */
@@ -49,8 +61,9 @@ struct http_share {
 
 /* It must not move. Thread safety: one thread at a time. */
 struct http_memory {
-	struct http_limits limits; /* with the loan */
+	struct http_limits limits; /* with the loan, and within the room */
 	struct http_limits own_limits;
+	struct memory_reading reading;
 	uint64_t small_size;
 	uint64_t working_size; /* the part of that which cannot give way */
 	uint64_t large_size;
@@ -59,8 +72,9 @@ struct http_memory {
 };
 
 void http_memory_init(struct http_memory *memory, struct http_limits limits);
-/* Each pool gets half of a loan. */
-void http_memory_set_loan(struct http_memory *memory, uint64_t size);
+/* Sizes the pools for a reading of the gauge. Each pool gets half of the loan. */
+void http_memory_resize(struct http_memory *memory, uint64_t loan_size,
+			struct memory_reading reading);
 /* A loan takes a moment, so it is wanted when half of a pool is used. */
 bool http_memory_wants_loan(const struct http_memory *memory);
 
@@ -83,7 +97,7 @@ void http_memory_release(struct http_memory *memory, struct http_share *share);
  */
 void http_memory_hold_reply(struct http_memory *memory, struct http_share *share, uint64_t size);
 
-/* Returns who has to give way in the small pool; NULL: nobody. */
+/* Returns who has to give way at once; NULL: nobody. */
 struct http_share *http_memory_find_excess(const struct http_memory *memory, uint64_t now_ms);
 /* Returns whether the share has to give way in the large pool. */
 bool http_memory_is_in_the_way(const struct http_memory *memory, const struct http_share *share,

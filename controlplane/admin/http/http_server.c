@@ -151,25 +151,40 @@ static void grant_memory(struct http_server *server)
 		make_ready(connection_of(next));
 }
 
-static void adjust_loan(struct http_server *server)
+/* Returns the size of the loan. */
+static uint64_t adjust_loan(struct http_server *server)
 {
 	const struct admin_lender *lender = &server->lender;
 
 	if (!lender->borrow)
-		return;
+		return 0;
 	if (http_memory_wants_loan(&server->memory))
 		server->loan_until_ms = now_ms_of(server) + LOAN_KEPT_MS;
 	else if (server->loan_until_ms <= now_ms_of(server))
 		server->loan_until_ms = 0;
-	http_memory_set_loan(&server->memory,
-			     lender->borrow(lender->context, server->loan_until_ms != 0));
+	return lender->borrow(lender->context, server->loan_until_ms != 0);
+}
+
+/* A question wakes the housekeeper, so the server asks at most once in a millisecond. */
+static struct memory_reading read_gauge(struct http_server *server)
+{
+	const struct http_memory *memory = &server->memory;
+	struct memory_gauge *gauge = server->lender.gauge;
+	const uint64_t now_ms = now_ms_of(server);
+
+	if (!gauge || now_ms == server->gauged_ms)
+		return memory->reading;
+	server->gauged_ms = now_ms;
+	memory_gauge_note_held(gauge, &server->held_size_max,
+			       memory->small_size + memory->large_size);
+	return memory_gauge_ask(gauge);
 }
 
 static void share_memory_out(struct http_server *server)
 {
 	struct http_share *excess;
 
-	adjust_loan(server);
+	http_memory_resize(&server->memory, adjust_loan(server), read_gauge(server));
 	while ((excess = http_memory_find_excess(&server->memory, now_ms_of(server))))
 		give_way(server, connection_of(excess));
 	grant_memory(server);

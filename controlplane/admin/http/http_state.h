@@ -61,6 +61,8 @@ struct http_server {
 	struct http_memory memory;
 	struct http_counts counts;
 	struct admin_lender lender;
+	uint64_t gauged_ms;     /* when the server last asked the gauge */
+	uint64_t held_size_max; /* for memory_gauge_note_held() */
 	uint64_t loan_until_ms; /* 0: none is wanted */
 	uint64_t stall_ms;      /* when a holder of the large pool last had to give way */
 	uint64_t wind_down_ms;

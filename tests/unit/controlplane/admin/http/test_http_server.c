@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "tests/unit/gauge_files.h"
 #include "tests/unit/unit.h"
 
 #define CLIENTS_MAX 64u
@@ -68,8 +69,7 @@ static void handle(void *context, const struct admin_request *request, struct ad
 		stage.kept[stage.kept_count++] = reply;
 }
 
-/* The large pool has room for one value. */
-static void begin(void)
+static void begin_with(struct http_limits limits)
 {
 	static const struct admin_route raw[] = { { ADMIN_PUT, "/items/*", handle },
 						  { ADMIN_GET, "/items/*", handle },
@@ -77,9 +77,7 @@ static void begin(void)
 	static const struct admin_route json[] = { { ADMIN_GET, "/v1/live", handle },
 						   { ADMIN_POST, "/order", handle },
 						   { ADMIN_GET, NULL, NULL } };
-	const struct http_server_options options = {
-		&stage.router, &stage.log, .limits = { 256 << 10, VALUE_SIZE * 3 / 2, 20000 }
-	};
+	const struct http_server_options options = { &stage.router, &stage.log, .limits = limits };
 
 	stage = (struct stage){ .world = { .now_ms = read_clock, .unix_ms = read_clock },
 				.base = event_base_new(),
@@ -92,6 +90,14 @@ static void begin(void)
 	secret_token_set(&stage.router.token, TOKEN, strlen(TOKEN));
 	stage.server = http_server_create(stage.base, &options);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(stage.server);
+}
+
+/* The large pool has room for one value. */
+static void begin(void)
+{
+	begin_with((struct http_limits){ .small_size_max = 256 << 10,
+					 .large_size_max = VALUE_SIZE * 3 / 2,
+					 .small_value_size_max = 20000 });
 }
 
 static void end(void)
@@ -404,12 +410,106 @@ static void a_busy_server_borrows_and_repays(void)
 	bool is_lent = false;
 
 	begin();
-	http_server_set_lender(stage.server, (struct admin_lender){ lend, &is_lent });
+	http_server_set_lender(stage.server, (struct admin_lender){ lend, &is_lent, NULL });
 	client_with(PUT_LARGE, VALUE_SIZE - 1);
 	CU_ASSERT(hears(client_with(PUT_LARGE, VALUE_SIZE), "got 100000.") && is_lent);
 	pass(60000);
 	CU_ASSERT_FALSE(is_lent);
 	end();
+}
+
+/* The gauge of gauge_files.h finds memory short above 90 MiB, and its limit exceeded above 100. */
+enum { AMPLE_MIB = 10, NEARLY_SHORT_MIB = 90, SHORT_MIB = 95, OVER_MIB = 101 };
+
+static void set_resident(const struct gauge_files *files, uint32_t mib)
+{
+	gauge_files_set_resident(files, mib);
+	memory_gauge_measure(files->gauge);
+	stage.now_ms++;
+}
+
+/* The pools could take every client. At least, the large one has room for one value. */
+static void begin_with_gauge(struct gauge_files *files, uint32_t resident_mib, uint64_t extra_size)
+{
+	begin_with((struct http_limits){ .small_size_max = 64 << 20,
+					 .large_size_max = 64 << 20,
+					 .small_value_size_max = 20000,
+					 .small_size_min = 256 << 10,
+					 .large_size_min = VALUE_SIZE * 3 / 2,
+					 .extra_size = extra_size });
+	gauge_files_open(files, 0, NULL);
+	set_resident(files, resident_mib);
+	http_server_set_lender(stage.server, (struct admin_lender){ .gauge = files->gauge });
+}
+
+static void large_bodies_wait_while_the_node_has_no_room(void)
+{
+	struct gauge_files files;
+	int second;
+
+	begin_with_gauge(&files, NEARLY_SHORT_MIB, 0);
+	client_with(PUT_LARGE, VALUE_SIZE - 1);
+	second = client_with(PUT_LARGE, VALUE_SIZE);
+	CU_ASSERT_EQUAL(stage.calls, 0);
+	set_resident(&files, AMPLE_MIB);
+	pass(1);
+	CU_ASSERT(hears(second, "got 100000."));
+	end();
+	gauge_files_close(&files);
+}
+
+static void extra_memory_lasts_until_memory_is_short(void)
+{
+	struct gauge_files files;
+
+	begin_with_gauge(&files, NEARLY_SHORT_MIB, VALUE_SIZE);
+	client_with(PUT_LARGE, VALUE_SIZE - 1);
+	CU_ASSERT(hears(client_with(PUT_LARGE, VALUE_SIZE), "got 100000."));
+	set_resident(&files, SHORT_MIB);
+	CU_ASSERT_FALSE(hears(client_with(PUT_LARGE, VALUE_SIZE), "got 100000."));
+	end();
+	gauge_files_close(&files);
+}
+
+static void unfinished_heads_give_way_when_the_room_shrinks(void)
+{
+	struct gauge_files files;
+
+	begin_with_gauge(&files, AMPLE_MIB, 0);
+	for (uint32_t i = 0; i < 40; i++, stage.now_ms++)
+		client_with("GET /items/a HTTP/1.1\r\nLong: ", 15000);
+	CU_ASSERT_FALSE(is_closed(stage.clients[0]));
+	set_resident(&files, SHORT_MIB);
+	CU_ASSERT(hears(client_with(PROBE, 0), " 200 "));
+	CU_ASSERT(is_closed(stage.clients[0]));
+	end();
+	gauge_files_close(&files);
+}
+
+/* Three uploads stall. Returns how many are refused after so long with so much resident memory. */
+static uint64_t uploads_refused_at(uint32_t resident_mib, uint32_t ms)
+{
+	struct gauge_files files;
+	uint64_t count;
+
+	begin_with_gauge(&files, AMPLE_MIB, 0);
+	for (uint32_t i = 0; i < 3; i++)
+		client_with(PUT_LARGE, VALUE_SIZE - 1);
+	set_resident(&files, resident_mib);
+	pass(0);
+	pass(ms);
+	count = http_server_counts(stage.server).memory_full;
+	end();
+	gauge_files_close(&files);
+	return count;
+}
+
+static void uploads_give_way_to_a_node_that_lacks_memory(void)
+{
+	CU_ASSERT_EQUAL(uploads_refused_at(AMPLE_MIB, HTTP_STALL_MS), 0);
+	CU_ASSERT_EQUAL(uploads_refused_at(SHORT_MIB, HTTP_STALL_MS / 2), 0);
+	CU_ASSERT_EQUAL(uploads_refused_at(SHORT_MIB, HTTP_STALL_MS), 2);
+	CU_ASSERT_EQUAL(uploads_refused_at(OVER_MIB, 0), 2);
 }
 
 static void open_requests_leave_room_for_probes(void)
@@ -566,6 +666,10 @@ int main(void)
 		UNIT_TEST(the_log_has_commands_and_refusals_but_no_key),
 		UNIT_TEST(what_waits_in_sockets_counts),
 		UNIT_TEST(a_busy_server_borrows_and_repays),
+		UNIT_TEST(large_bodies_wait_while_the_node_has_no_room),
+		UNIT_TEST(extra_memory_lasts_until_memory_is_short),
+		UNIT_TEST(unfinished_heads_give_way_when_the_room_shrinks),
+		UNIT_TEST(uploads_give_way_to_a_node_that_lacks_memory),
 		UNIT_TEST(a_small_request_waits_for_a_place_apart_from_pipelines),
 		UNIT_TEST(a_connection_between_small_requests_is_spared),
 		UNIT_TEST(a_path_may_have_blanks_and_a_head_many_lines),
