@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Checks the wait for a stopped node in every seed (invariant 25). test_restarts.c counts the
+/* Checks the wait for a stopped node in every seed (invariant 25). restart_scenes.h counts the
  * copies before, during and after such waits.
  */
 #include "controlplane/placement/contract.h"
