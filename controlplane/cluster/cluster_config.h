@@ -29,15 +29,15 @@ struct cluster_config {
 	uint32_t partition_count;
 	bool has_auto_partitions; /* no option has set that number */
 	bool may_start_anew;      /* with the number of the cluster: see greeting.h */
-	bool has_bus;         /* false: a node by itself; what follows is not looked at */
+	bool has_bus;             /* false: a node by itself; what follows is not looked at */
 	struct node_address listen;
 	char key_file[OPTION_TEXT_SIZE]; /* "" = insecure */
 	struct bus_keys keys;            /* count 0 = insecure */
 	bool is_key_open_to_all;         /* others of this host can read the file */
 	uint32_t seed_count;             /* this node's own address left out */
 	struct node_address seeds[OPTION_ENDPOINT_COUNT_MAX];
-	bool is_joining;  /* seeds were given, be they this node's own */
-	bool lacks_seeds; /* a name among them has not resolved */
+	bool is_joining;     /* seeds were given, be they this node's own */
+	bool lacks_seeds;    /* a name among them has not resolved */
 	bool has_seed_names; /* cluster.join has names, whose addresses may change */
 	bool may_found;
 	uint32_t expected; /* cluster.expect */
@@ -57,8 +57,9 @@ struct cluster_config {
 	bool never_votes;          /* cluster.votes: off */
 	uint32_t forget_ms;        /* cluster.forget_ms */
 	struct cluster_state_file state_file;
-	bool has_snapshots;              /* what this node has survives its process */
-	const struct cluster_snapshot *snapshot; /* by an earlier life of this node; outlives the cluster. NULL = nothing */
+	bool has_snapshots; /* what this node has survives its process */
+	const struct cluster_snapshot *
+		snapshot; /* by an earlier life of this node; outlives the cluster. NULL = nothing */
 };
 
 /* Fills '*config' from options that are checked. The generation is the present moment and chance: a
@@ -75,6 +76,12 @@ uint32_t cluster_config_lease_ms(const struct cluster_config *config);
 static inline bool cluster_config_is_cache(const struct cluster_config *config)
 {
 	return config->self.health.settings.is_cache;
+}
+
+/* Whether this node keeps its file up to date for the time after a crash, as only a store does. */
+static inline bool cluster_config_files_partitions(const struct cluster_config *config)
+{
+	return config->has_snapshots && !cluster_config_is_cache(config);
 }
 
 /* Whether the node places keys by Redis' slots. */

@@ -24,7 +24,7 @@ int cluster_start_gossip(struct cluster *cluster, struct gossip_guard guard)
 		cluster_generation_after_snapshot(cluster_last_state(cluster), &config->self);
 	if (config->has_snapshots)
 		config->self.health.troubles |= NODE_TROUBLE_RESTORING;
-	if (config->has_snapshots && !cluster_config_is_cache(config))
+	if (cluster_config_files_partitions(config))
 		config->self.health.troubles |= NODE_TROUBLE_OFFERS;
 	if (config->has_snapshots && (!config->snapshot || config->snapshot->is_outdated))
 		config->self.health.troubles |= NODE_TROUBLE_CRASHED;

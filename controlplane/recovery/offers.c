@@ -564,19 +564,12 @@ bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition)
 
 /* ---- announcing this node's health ---- */
 
-/* Whether this node keeps its file up to date for the time after a crash, as only a store does. */
-static bool files_partitions(const struct cluster *cluster)
-{
-	return cluster_config_of(cluster)->has_snapshots &&
-	       !cluster_config_is_cache(cluster_config_of(cluster));
-}
-
 /* Whether other members may need this node's file, which it announces as NODE_TROUBLE_OFFERS. That
  * ends when a leaving node has no copies left, and the new holders have saved its partitions.
  */
 static bool may_offer(const struct cluster *cluster)
 {
-	if (!files_partitions(cluster))
+	if (!cluster_config_files_partitions(cluster_config_of(cluster)))
 		return false;
 	if (!cluster_is_leaving(cluster) || cluster_intent(cluster)->is_keeping ||
 	    (cluster_self(cluster)->is_returning && recovery_of(cluster)->offers.old_count > 0))
@@ -625,8 +618,8 @@ void recovery_announce_health(struct cluster *cluster, const struct node_health 
 	self.health.settings = configured->settings;
 	self.health.traits |= configured->traits;
 	self.health.has_old_copies = recovery_of(cluster)->offers.old_count > 0;
-	self.health.counts_filed = files_partitions(cluster);
-	if (files_partitions(cluster))
+	self.health.counts_filed = cluster_config_files_partitions(cluster_config_of(cluster));
+	if (self.health.counts_filed)
 		self.health.traits |= NODE_TRAIT_SAVES_REPLICAS;
 	self.health.filed_count = recovery_of(cluster)->filed_count;
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });

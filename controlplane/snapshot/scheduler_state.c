@@ -29,9 +29,9 @@ uint64_t scheduler_version_of(const struct snapshot_scheduler *scheduler, uint32
  * A node that has left for good leaves it out: its file names no cluster, so the items would pass
  * for those of a single node.
  */
-static bool has_replica(const struct snapshot_scheduler *scheduler, uint32_t partition)
+static bool has_replica(const struct snapshot_scheduler *scheduler, uint32_t partition,
+			struct manager_view view)
 {
-	const struct manager_view view = manager_view(scheduler->options.copies, partition);
 	const bool will_return =
 		scheduler->is_stopped && scheduler_stays_member(scheduler->options.cluster);
 
@@ -43,7 +43,8 @@ static bool has_replica(const struct snapshot_scheduler *scheduler, uint32_t par
 /* The file notes the new epoch before the node takes a partition back. Otherwise it would look
  * stale after a second crash.
  */
-static struct snapshot_tenure find_tenure(const struct snapshot_scheduler *scheduler, uint32_t p)
+static struct snapshot_tenure find_tenure(const struct snapshot_scheduler *scheduler, uint32_t p,
+					  struct manager_view view)
 {
 	const struct snapshot_partition *row = snapshot_restore_row(scheduler->options.restore, p);
 	const struct gossip *gossip = cluster_gossip(scheduler->options.cluster);
@@ -68,7 +69,7 @@ static struct snapshot_tenure find_tenure(const struct snapshot_scheduler *sched
 		return scheduler->ledger.present[p];
 	if (is_held && is_owned)
 		return (struct snapshot_tenure){ epoch, epoch, breaks };
-	if (!has_replica(scheduler, p))
+	if (!has_replica(scheduler, p, view))
 		return (struct snapshot_tenure){ 0 };
 	/* The map may already have a later epoch than this copy. With that epoch the row would rank above newer ones. */
 	return (struct snapshot_tenure){
@@ -84,8 +85,8 @@ bool scheduler_look_at_partitions(struct snapshot_scheduler *scheduler)
 
 	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
 		struct snapshot_tenure *known = &scheduler->ledger.present[p];
-		const struct snapshot_tenure found = find_tenure(scheduler, p);
 		const struct manager_view view = manager_view(scheduler->options.copies, p);
+		const struct snapshot_tenure found = find_tenure(scheduler, p, view);
 
 		if (found.epoch != 0 || counts_departures)
 			has_moved |= (known->epoch == 0) != (found.epoch == 0) ||
@@ -155,9 +156,11 @@ void scheduler_look_at_restarts(struct snapshot_scheduler *scheduler)
 /* Whether the node has items that it has not loaded: it serves them, or is their replica. */
 static bool has_new_items(const struct snapshot_scheduler *scheduler)
 {
+	const struct replica_manager *copies = scheduler->options.copies;
+
 	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
 		if (!snapshot_restore_row(scheduler->options.restore, p) &&
-		    find_tenure(scheduler, p).epoch_last != 0)
+		    find_tenure(scheduler, p, manager_view(copies, p)).epoch_last != 0)
 			return true;
 	}
 	return !partition_set_is_empty(cluster_held(scheduler->options.cluster));

@@ -59,10 +59,18 @@ static void set_loading(const struct load *load, bool is_loading)
 		wait_a_moment(load);
 }
 
-static void submit(const struct load *load, struct partition_command *command)
+static void submit(const struct snapshot_load_options *options, struct partition_command *command)
 {
-	while (dataplane_submit(load->options->dataplane, command) == -EAGAIN)
-		wait_a_moment(load);
+	while (dataplane_submit(options->dataplane, command) == -EAGAIN)
+		options->wait(options->context);
+}
+
+static void submit_and_wait(const struct snapshot_load_options *options,
+			    struct partition_command *command)
+{
+	submit(options, command);
+	while (!partition_command_is_done(command))
+		options->wait(options->context);
 }
 
 __attribute__((format(printf, 3, 4))) static enum snapshot_outcome
@@ -326,7 +334,7 @@ static enum snapshot_outcome wait_for_block(struct load *load, struct block *blo
 		load->loaded->items += count_items(command->records, command->records_applied);
 		block->is_busy = !command->is_ok && load_try_again(load, block);
 		if (block->is_busy)
-			submit(load, &block->command);
+			submit(load->options, &block->command);
 	}
 	if (block->record_count == 0 || command->is_ok)
 		return SNAPSHOT_GOOD;
@@ -359,7 +367,7 @@ static enum snapshot_outcome load_section(struct load *load, struct block *block
 		load_prepare_command(block, section.partition);
 		/* The items of a full store can take a little more when they are loaded. That should not keep the node from starting. */
 		block->command.may_exceed = !load->options->is_evicting;
-		submit(load, &block->command);
+		submit(load->options, &block->command);
 	} else {
 		load->loaded->left_out +=
 			count_items((const void *)block->records.bytes, block->record_count);
@@ -395,7 +403,7 @@ static bool command_all(struct load *load, enum partition_command_kind kind)
 
 		command->kind = kind;
 		command->partition = info->rows[i].partition;
-		submit(load, command);
+		submit(load->options, command);
 	}
 	for (uint32_t i = 0; i < info->row_count; i++) {
 		while (!partition_command_is_done(&load->commands[i]))
@@ -421,9 +429,7 @@ static void apply_flushes(struct load *load)
 
 		if (row->flush_at_ms == 0)
 			continue;
-		submit(load, &command);
-		while (!partition_command_is_done(&command))
-			wait_a_moment(load);
+		submit_and_wait(load->options, &command);
 	}
 }
 
@@ -563,4 +569,17 @@ enum snapshot_outcome snapshot_load(const struct snapshot_load_options *options,
 	free(load);
 	loaded->took_ms = world_now_ms(options->world) - begun_ms;
 	return outcome;
+}
+
+void snapshot_load_undo(const struct snapshot_load_options *options)
+{
+	const struct snapshot_info *info = options->info;
+
+	for (uint32_t i = 0; i < info->row_count + info->previous_count; i++) {
+		struct partition_command command = { .kind = PARTITION_DROP,
+						     .partition = info->rows[i].partition,
+						     .slot_max = UINT32_MAX };
+
+		submit_and_wait(options, &command);
+	}
 }

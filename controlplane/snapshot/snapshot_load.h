@@ -43,4 +43,7 @@ struct snapshot_loaded {
 enum snapshot_outcome snapshot_load(const struct snapshot_load_options *options,
 				    struct snapshot_loaded *loaded);
 
+/* Empties every partition that the file has a row for, so that another load can follow. */
+void snapshot_load_undo(const struct snapshot_load_options *options);
+
 #endif

@@ -6,15 +6,14 @@
 
 #include <errno.h>
 #include <libgen.h>
-#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/vfs.h>
 
 #include "controlplane/snapshot/snapshot_items.h"
 #include "controlplane/snapshot/snapshot_job.h"
 #include "controlplane/snapshot/snapshot_previous.h"
+#include "controlplane/util/file_system.h"
 #include "dataplane/inspect/inspect_shard.h"
 #include "storage/snapshot/snapshot_reader.h"
 
@@ -227,8 +226,7 @@ static bool is_in_memory(const char *path)
 {
 	struct statfs disk;
 
-	return statfs(dirname(strdupa(path)), &disk) == 0 &&
-	       (disk.f_type == TMPFS_MAGIC || disk.f_type == RAMFS_MAGIC);
+	return statfs(dirname(strdupa(path)), &disk) == 0 && file_system_is_in_memory(&disk);
 }
 
 static int scan(struct snapshot_save *save, struct reader *reader)

@@ -349,6 +349,9 @@ static bool is_awaited(const struct snapshot_scheduler *scheduler)
 
 	if (scheduler->status.error != 0 || scheduler->save || scheduler_is_of_cache(scheduler))
 		return false;
+	/* The partitions matter only while a member leaves. */
+	if (!recovery_is_save_awaited(scheduler->options.cluster, true))
+		return false;
 	for (uint32_t p = 0; p < scheduler->ledger.partition_count && !has_unfiled; p++)
 		has_unfiled = is_unfiled(scheduler, p);
 	return recovery_is_save_awaited(scheduler->options.cluster, has_unfiled);

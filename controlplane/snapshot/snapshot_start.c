@@ -3,7 +3,6 @@
 #include "controlplane/snapshot/snapshot_start.h"
 
 #include <assert.h>
-#include <errno.h>
 
 #include "controlplane/recovery/contract.h"
 
@@ -27,18 +26,6 @@ static void make_replicas_former(struct snapshot_info *info, const struct cluste
 	snapshot_info_sort_rows(info);
 }
 
-static void drop_partition(const struct snapshot_load_options *options, uint32_t partition)
-{
-	struct partition_command command = { .kind = PARTITION_DROP,
-					     .partition = partition,
-					     .slot_max = UINT32_MAX };
-
-	while (dataplane_submit(options->dataplane, &command) == -EAGAIN)
-		options->wait(options->context);
-	while (!partition_command_is_done(&command))
-		options->wait(options->context);
-}
-
 enum snapshot_outcome snapshot_start_load(const struct snapshot_load_options *options,
 					  struct snapshot_info *info, struct cluster *cluster,
 					  struct snapshot_loaded *loaded)
@@ -59,8 +46,7 @@ enum snapshot_outcome snapshot_start_load(const struct snapshot_load_options *op
 	log_warning(cluster_log(cluster), "snapshot",
 		    "its saved replicas do not fit into memory, so it starts without them",
 		    "partitions=%u", replica_count);
-	for (uint32_t i = 0; i < info->row_count + info->previous_count; i++)
-		drop_partition(options, info->rows[i].partition);
+	snapshot_load_undo(options);
 	*options->reader = start;
 	return snapshot_load(options, loaded);
 }

@@ -66,7 +66,7 @@ static void log_loss(const struct node_stop *stop)
 
 	cluster_tell_loss(stop->cluster, left.items);
 	/* A cache that stands alone is expected to end with its items. */
-	if (left.items > 0 && (config->has_bus || !config->self.health.settings.is_cache))
+	if (left.items > 0 && (config->has_bus || !cluster_config_is_cache(config)))
 		log_warning(stop->log, "node",
 			    "items are lost: they were kept in memory only, and no other node has "
 			    "taken them over",

@@ -10,14 +10,15 @@ bool last_copy_is_here(const struct replica_manager *manager, const struct clust
 {
 	const struct gossip *gossip = cluster_gossip(cluster);
 	const struct node_instance *instance = &cluster_own_entry(cluster, partition)->owner;
+	const struct manager_view view = manager_view(manager, partition);
 	const struct member *owner;
 
-	if (manager_view(manager, partition).may_be_last)
+	if (view.may_be_last)
 		return true;
 	if (is_stopping && recovery_has_last_old_copy(cluster, partition))
-		return !manager_view(manager, partition).is_being_replaced;
+		return !view.is_being_replaced;
 	if (instance->id == 0 || partition_set_has(cluster_held(cluster), partition) ||
-	    !manager_view(manager, partition).is_in_step)
+	    !view.is_in_step)
 		return false;
 	/* it is taking the partition over, or handing it over */
 	if (instance->id == gossip_self(gossip)->id)
