@@ -66,10 +66,17 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struc
 		listener_guard_pause(&door->guard, true);
 }
 
-static void on_resume(evutil_socket_t fd, short events, void *guard)
+/* The kernel charges the node for a socket's input from its accept on, and the pools count that input
+ * only once the server has read from it. So clients wait in the backlog while the server is behind.
+ */
+static void on_resume(evutil_socket_t fd, short events, void *context)
 {
+	struct door *door = context;
+
 	(void)fd, (void)events;
-	listener_guard_pause(guard, false);
+	if (http_server_new_count(door->http->server) <= ACCEPTS_MAX ||
+	    event_add(door->resume, &(struct timeval){ 0 }) != 0)
+		listener_guard_pause(&door->guard, false);
 }
 
 static void on_handshake(void *server, int fd, struct tls_stream *stream)
@@ -114,7 +121,7 @@ static int open_door(struct admin_http *http, struct door *door, struct node_add
 	int result;
 
 	door->http = http;
-	door->resume = evtimer_new(http->base, on_resume, &door->guard);
+	door->resume = evtimer_new(http->base, on_resume, door);
 	if (!door->resume)
 		return -ENOMEM;
 	result = listener_open(&door->listener, http->base, &address, LISTEN_BACKLOG, on_accept, door);

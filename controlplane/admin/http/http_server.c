@@ -48,6 +48,8 @@ static void leave_line(struct http_server *server, struct connection *connection
 	if (connection->is_ready)
 		TAILQ_REMOVE(&server->ready, connection, in_line);
 	connection->is_ready = false;
+	server->new_count -= connection->is_new;
+	connection->is_new = false;
 	assert(TAILQ_FIRST(&server->ready) != connection);
 }
 
@@ -381,10 +383,12 @@ void http_server_adopt(struct http_server *server, int fd, struct tls_stream *tl
 		.server = server,
 		.fd = fd,
 		.tls = tls,
+		.is_new = true,
 		.share = { .has_tls = tls != NULL },
 		.client = front_client_at(fd),
 		.output = evbuffer_new(),
 	};
+	server->new_count++;
 	http_request_init(&connection->request);
 	http_memory_join(&server->memory, &connection->share);
 	enter(connection, HEAD);
@@ -396,6 +400,11 @@ void http_server_adopt(struct http_server *server, int fd, struct tls_stream *tl
 	count_memory(connection);
 	if (!event_pending(server->look, EV_TIMEOUT, NULL))
 		event_add(server->look, &(struct timeval){ 0, LOOK_MS * 1000L });
+}
+
+uint32_t http_server_new_count(const struct http_server *server)
+{
+	return server->new_count;
 }
 
 struct http_server *http_server_create(struct event_base *base,

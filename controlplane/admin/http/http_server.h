@@ -48,6 +48,9 @@ void http_server_destroy(struct http_server *server);
 /* Takes a connected socket, and its stream unless that is NULL. */
 void http_server_adopt(struct http_server *server, int fd, struct tls_stream *tls);
 
+/* Returns how many connections the server has taken and not yet read from. */
+uint32_t http_server_new_count(const struct http_server *server);
+
 void http_server_set_lender(struct http_server *server, struct admin_lender lender);
 
 /* For a handler that has no place for its request, and has not touched 'reply'. It is called again when another request has ended.

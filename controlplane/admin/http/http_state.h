@@ -27,6 +27,7 @@ struct connection {
 	struct node_address client;
 	enum state state;
 	bool is_ready; /* it is in the line */
+	bool is_new;   /* it has not taken its first step */
 	bool is_in_handler;
 	bool is_put_off; /* its request is whole, and a handler will get it again */
 	bool is_admitted;
@@ -56,6 +57,7 @@ struct http_server {
 	struct event *turn;
 	struct event *look; /* at the deadlines; runs while there are connections or a loan */
 	TAILQ_HEAD(, connection) ready;
+	uint32_t new_count; /* of connections that have not taken their first step */
 	struct queue queues[QUEUES];
 	uint32_t last_queue; /* whose request got the last place */
 	struct http_memory memory;
