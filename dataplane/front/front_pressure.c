@@ -25,8 +25,6 @@
 #define OVER_STALLED_MS 20u
 /* A connection takes about so much of the heap beside its buffers, most of it for TLS. */
 #define CONNECTION_HEAP_SIZE 32768u
-/* The gauge hears when the connections have freed so much. */
-#define FREED_SIZE_MIN (1u << 20)
 
 static void take_reading(struct front *front, struct memory_reading reading)
 {
@@ -50,15 +48,10 @@ static void take_reading(struct front *front, struct memory_reading reading)
 
 static void note_freeing(struct front *front)
 {
-	struct front_pressure *pressure = &front->pressure;
 	const uint64_t size = front->held_size + front->host.large_size +
 			      (uint64_t)front->connection_count * CONNECTION_HEAP_SIZE;
 
-	if (size + FREED_SIZE_MIN <= pressure->heap_size_max) {
-		memory_gauge_note_freed(front->node->gauge);
-		pressure->heap_size_max = 0;
-	}
-	pressure->heap_size_max = RTE_MAX(pressure->heap_size_max, size);
+	memory_gauge_note_held(front->node->gauge, &front->pressure.heap_size_max, size);
 }
 
 void front_pressure_look(struct front *front)

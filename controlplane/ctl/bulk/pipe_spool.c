@@ -4,15 +4,15 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/resource.h>
-#include <sys/vfs.h>
 #include <unistd.h>
+
+#include "controlplane/util/file_system.h"
 
 #define PIECE_SIZE 65536u
 /* The file is written out at this interval. Unwritten pages count against the memory limit of a
@@ -62,7 +62,7 @@ static int use_folder(struct pipe_spool *spool, const char *folder, bool may_use
 
 	if (statfs(folder, &disk) != 0 || getrlimit(RLIMIT_FSIZE, &limit) != 0)
 		return -errno;
-	is_in_memory = disk.f_type == TMPFS_MAGIC || disk.f_type == RAMFS_MAGIC;
+	is_in_memory = file_system_is_in_memory(&disk);
 	if (is_in_memory && !may_use_memory)
 		return -EMEDIUMTYPE;
 	spool->file = open_nameless_file(folder);
