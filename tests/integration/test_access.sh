@@ -11,7 +11,7 @@
 # shellcheck source=tests/integration/cluster_lib.sh
 . "$(dirname "$0")/cluster_lib.sh"
 
-LISTED=10.9.0.0/24,fd00::/64
+LISTED=10.9.0.8/29,fd00::8/125
 PUBLIC=203.0.113.0/24,2001:db8::/64
 
 # The columns are the clients of the node's host, listed, private and public. Their letters are the ports that serve them, as in
@@ -81,7 +81,7 @@ open_ports() {
 node_serve() {
 	local count
 	node_start a "$@"
-	count=$("$GODWITD" --print-config "$@" 2>"$WORK/output" | sed -n '/^memcached:/,/^tcp:/p' | grep 'listen:' | grep -vc off) || true
+	count=$(in_net a "$GODWITD" --print-config "$@" 2>"$WORK/output" | sed -n '/^memcached:/,/^tcp:/p' | grep 'listen:' | grep -vc off) || true
 	wait_until 10 eval "[ \$(grep -c 'clients can connect' $(node_log a)) -ge $count ]"
 }
 
@@ -201,8 +201,9 @@ END
 
 test_a_port_beyond_loopback_still_needs_a_guard() {
 	local option
+	net_create a
 	for option in {resp,memcached,admin}.listen=0.0.0.0:7000; do
-		expect_equal "exit code with $option" "$(code_of "$GODWITD" --print-config --set "$option" --set data.allow=10.0.0.0/8 --set tcp.allow=none)" 1
+		expect_equal "exit code with $option" "$(code_of in_net a "$GODWITD" --print-config --set "$option" --set data.allow=10.0.0.0/8 --set tcp.allow=none)" 2
 		expect_match "its advice" "$(cat "$WORK/output")" 'any other address needs'
 	done
 }

@@ -142,7 +142,7 @@ unpack_init() {
 replace_users_guests() {
 	local file=$WORK/init/godwitd.yaml
 	grep -q '^  guests: on' "$file" || return 0
-	expect_equal "exit code with users.guests" "$(code_of "$GODWITD" --print-config --config "$file")" 1
+	expect_equal "exit code with users.guests" "$(code_of "$GODWITD" --print-config --config "$file")" 2
 	expect_match "its remedy" "$(cat "$WORK/output")" 'users.guests: .*add the line .all write none \*. to users.file'
 	echo 'all write none *' >>"$WORK/init/users"
 	sed -i '/^  guests\(_comment\)\?:/d' "$file"
