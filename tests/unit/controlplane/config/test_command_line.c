@@ -184,6 +184,13 @@ static void options_reach_the_data_plane(void)
 	free(f.errors);
 }
 
+static bool is_served(const struct dataplane_options *target, uint32_t ipv4)
+{
+	const struct gate_client client = { .address = node_address_ipv4(ipv4, 0) };
+
+	return gate_judge(&target->gate, GATE_PORT_DATA, NULL, client) == GATE_OPEN;
+}
+
 static void this_host_is_a_client_beside_those_that_are_allowed(void)
 {
 	struct eal_plan plan = { .idle = IDLE_ADAPTIVE };
@@ -193,22 +200,22 @@ static void this_host_is_a_client_beside_those_that_are_allowed(void)
 	PARSE(&f, "--set", "data.port.kind=tap");
 	CU_ASSERT_EQUAL_FATAL(f.result, 0);
 	dataplane_options_make(&target, &f.options, &plan);
-	CU_ASSERT_EQUAL(target.allowed.count, 0);
+	CU_ASSERT_TRUE(is_served(&target, 0x0a4d0003u));
 	free(f.errors);
-	PARSE(&f, "--set", "data.port.kind=tap", "--set", "data.allow=10.1.2.3/16");
+	PARSE(&f, "--set", "data.port.kind=tap", "--set", "data.allow=10.1.0.0/16");
 	CU_ASSERT_EQUAL_FATAL(f.result, 0);
 	dataplane_options_make(&target, &f.options, &plan);
-	CU_ASSERT_TRUE(network_list_has(&target.allowed, node_address_ipv4(0x0a01ffffu, 0)));
-	CU_ASSERT_TRUE(network_list_has(&target.allowed, node_address_ipv4(0x0a4d0001u, 0)));
-	CU_ASSERT_FALSE(network_list_has(&target.allowed, node_address_ipv4(0x0a4d0003u, 0)));
+	CU_ASSERT_TRUE(is_served(&target, 0x0a01ffffu));
+	CU_ASSERT_TRUE(is_served(&target, 0x0a4d0001u));
+	CU_ASSERT_FALSE(is_served(&target, 0x0a4d0003u));
 	free(f.errors);
 	PARSE(&f, "--set", "data.port.kind=socket", "--set", "data.address=10.3.0.4/16", "--set",
 	      "data.allow=10.1.0.0/16");
 	CU_ASSERT_EQUAL_FATAL(f.result, 0);
 	dataplane_options_make(&target, &f.options, &plan);
-	CU_ASSERT_TRUE(network_list_has(&target.allowed, node_address_ipv4(0x7f000001u, 0)));
-	CU_ASSERT_TRUE(network_list_has(&target.allowed, node_address_ipv4(0x0a030004u, 0)));
-	CU_ASSERT_FALSE(network_list_has(&target.allowed, node_address_ipv4(0x0a030005u, 0)));
+	CU_ASSERT_TRUE(is_served(&target, 0x7f000001u));
+	CU_ASSERT_TRUE(is_served(&target, 0x0a030004u));
+	CU_ASSERT_FALSE(is_served(&target, 0x0a030005u));
 	free(f.errors);
 }
 
