@@ -47,12 +47,23 @@ static const char *doubt_any_text(const char *text, enum option_form form)
 	return NULL;
 }
 
+bool option_is_guard(const struct option *option)
+{
+	static const char *const keys[] = { "users.file", "tcp.password_file", "admin.token_file",
+					    "tls.client_ca_file", NULL };
+
+	return is_one_of(option->key, keys);
+}
+
 /* Options of text that have no words are names. The others are files and devices, and their words became "". */
 static const char *doubt_text(const struct option *option, const char *text, enum option_form form,
 			      const char *value)
 {
 	bool is_name = !option->words[0].text;
 
+	if (!value[0] && option_is_guard(option) && (!text[0] || form == OPTION_FORM_LIST))
+		return "the value is empty, so the node would lack this guard: name a file, or "
+		       "write none";
 	if (!value[0] || (strcmp(option->key, "node.name") == 0 && strcasecmp(text, "auto") == 0))
 		return NULL;
 	if (is_name && form != OPTION_FORM_QUOTED && says_no_text(text))

@@ -41,10 +41,11 @@ static const struct option *shared_option_of(struct option_rows rows, const char
  */
 static bool explain_guests(const char *variable, FILE *errors)
 {
-	if (fnmatch(OPTION_VARIABLE_PREFIX "USERS_GUESTS*", variable, FNM_CASEFOLD) != 0)
+	if (strcmp(variable, OPTION_VARIABLE_PREFIX "USERS_GUESTS") != 0 &&
+	    strcmp(variable, OPTION_VARIABLE_PREFIX "USERS_GUESTS_COMMENT") != 0)
 		return false;
-	fputs("remove it. If clients use this node without a login, and should go on, first add "
-	      "the line `all write none *` to users.file on every node; ",
+	fputs("remove it. Only if Redis or memcached clients use this node without a login today, "
+	      "first add the line `all write none *` to users.file on every node; ",
 	      errors);
 	return true;
 }

@@ -38,6 +38,7 @@ static struct network_list own_addresses_of(const struct options *options)
 struct listener_kinds {
 	bool has_path;
 	bool has_address;
+	/* Some address has no TLS. */
 	bool has_clear;
 	bool has_tls;
 };
@@ -54,7 +55,7 @@ static struct listener_kinds find_listener_kinds(const struct options *options)
 
 			kinds.has_path |= is_path;
 			kinds.has_address |= !is_path;
-			kinds.has_clear |= !door.is_tls;
+			kinds.has_clear |= !door.is_tls && !is_path;
 			kinds.has_tls |= door.is_tls;
 		}
 	}

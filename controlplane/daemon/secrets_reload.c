@@ -316,7 +316,8 @@ static void log_refusals(struct secrets_reload *reload)
 {
 	static const char *const messages[CORE_REFUSAL_KINDS] = {
 		[CORE_REFUSAL_CLEAR] = ("refused clients without a login: let them log in as users "
-					"of users.file, or set data.clear to allow"),
+					"of users.file, or admit them by data.clear: allow, or on "
+					"a node with guests by users.guest_networks"),
 		[CORE_REFUSAL_STRANGER] = ("refused hosts for their address: to admit them, list "
 					   "the networks of all clients in data.allow"),
 		[CORE_REFUSAL_TICKET] = "refused tickets",

@@ -78,9 +78,9 @@ enum gate_verdict gate_judge(const struct gate *gate, enum gate_port port,
 	if (port == GATE_PORT_HTTP || port == GATE_PORT_HTTPS)
 		return http_needs_login(gate, port) ? GATE_NEEDS_LOGIN : GATE_OPEN;
 
-	const bool is_own_host = is_exempt(gate, port, client);
+	const bool is_inside = is_exempt(gate, port, client);
 
-	if (!is_own_host && !list_admits(gate_list_is_set(own) ? own : &gate->tcp_allow, client))
+	if (!is_inside && !list_admits(gate_list_is_set(own) ? own : &gate->tcp_allow, client))
 		return GATE_SHUT;
 
 	if (network_list_has(&gate->guests, client.address))
@@ -89,11 +89,11 @@ enum gate_verdict gate_judge(const struct gate *gate, enum gate_port port,
 	 * the passwords of other hosts.
 	 */
 	if (gate->guests.count > 0)
-		return port == GATE_PORT_TCP && !is_own_host ? GATE_NEEDS_TLS : GATE_NEEDS_LOGIN;
+		return port == GATE_PORT_TCP && !is_inside ? GATE_NEEDS_TLS : GATE_NEEDS_LOGIN;
 
 	/* Only the port's own list names a public address. An inherited one can only narrow. */
 	const bool is_stranger =
-		!is_own_host && !is_near(client) && !gate_list_is_set(own) && !is_certified;
+		!is_inside && !is_near(client) && !gate_list_is_set(own) && !is_certified;
 	const bool takes_logins = gate->has_users || (gate->has_passwords && !is_data);
 
 	if (is_stranger && !takes_logins)

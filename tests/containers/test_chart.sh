@@ -170,6 +170,8 @@ test_public_addresses_are_admitted_only_behind_another_guard() {
 	expect_equal "without it" "$(lists_of networkPolicy.enabled=false)" ""
 	expect_equal "with users" "$(lists_of networkPolicy.enabled=false,users.enabled=true)" "tcp.allow=$all"
 	expect_equal "behind a balancer" "$(lists_of "networkPolicy.enabled=false,$outside")" "tcp.allow=$all"
+	expect_match "with guests behind a balancer" "$(lists_of "networkPolicy.enabled=false,metrics.enabled=true,$outside")" '^data.allow=10.0.0.0/8,'
+	expect_match "with guests and certificates" "$(lists_of metrics.enabled=true,options.tls.client_ca_file=/ca)" '^data.allow=127.0.0.1 '
 	expect_equal "with the user's list" "$(lists_of options.tcp.allow=10.1.0.0/16)" "tcp.allow=10.1.0.0/16"
 	expect_equal "with the user's variable" "$(lists_of 'extraEnv[0].name=GODWITD_TCP_ALLOW,extraEnv[0].value=private')" ""
 }

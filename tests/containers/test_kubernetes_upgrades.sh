@@ -103,6 +103,10 @@ test_guests_of_the_last_release_stay_or_stop_the_upgrade() {
 	kubectl create secret generic own --from-file "$WORK/own" --dry-run=client --output yaml | kubectl replace -f - >/dev/null
 	release_upgrade
 	[[ $(pod_template) != *guest* ]] || fail "the pods still have an option for guests"
+	sed -i '/^all /d' "$WORK/own/users"
+	kubectl create secret generic closed --from-file "$WORK/own" >/dev/null
+	expect_refused_upgrade existingSecret=closed 'also at the data port'
+	release_upgrade --set existingSecret=closed,options.data.clear=allow
 	helm uninstall godwit >/dev/null
 
 	helm install godwit "$OLD_CHART" "${IDLE[@]}" --set metrics.enabled=true >/dev/null

@@ -13,6 +13,7 @@
 
 LISTED=10.9.0.8/29,fd00::8/125
 PUBLIC=203.0.113.0/24,2001:db8::/64
+CERTIFICATES='resp.tls_listen=*:6380 tls.certificate_file=@node.pem tls.key_file=@node.key tls.client_ca_file=@ca.pem'
 
 # The columns are the clients of the node's host, listed, private and public. Their letters are the ports that serve them, as in
 # open_ports.py. These rows hold for the image, whose Redis and memcached ports listen on all addresses. The other ways to start a node
@@ -38,7 +39,8 @@ urm   urm urm -    admin.token_file=@token
 -     -   -   -    memcached.listen=@socket resp.listen=off
 r     r   r   -    memcached.listen=@socket tcp.socket_mode=owner
 uhs   u   u   -    memcached.listen=@socket resp.listen=off tcp.socket_mode=all
--     -   -   -    memcached.listen=off resp.listen=off resp.tls_listen=*:6380 tls.certificate_file=@node.pem tls.key_file=@node.key tls.client_ca_file=@ca.pem
+-     -   -   -    memcached.listen=off resp.listen=off $CERTIFICATES
+-     -   -   -    memcached.listen=@socket resp.listen=off users.file=@users-open $CERTIFICATES
 "
 
 # machine_create NAME IPV4 IPV6: all machines reach each other without a router.

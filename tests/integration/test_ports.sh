@@ -263,7 +263,7 @@ test_only_allowed_hosts_are_clients() {
 	in_net a ip route replace 10.77.0.0/24 dev godwit0 src 10.77.0.64
 	expect_equal "exit code" "$(code_of in_net a "$GODWITCTL" get key)" 3
 	[ "$(counter a drop_hello_not_allowed)" -gt 0 ] || fail "the refused host was not counted"
-	wait_until 10 grep -q "refuses hosts that are not in data.allow" "$(node_log a)"
+	wait_until 10 grep -q "refused hosts for their address.*data.allow.*client=10.77.0.64" "$(node_log a)"
 	node_stop a
 }
 

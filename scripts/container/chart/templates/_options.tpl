@@ -113,6 +113,12 @@
 {{- if include "godwit.needsGuestNetworks" . -}}
   {{- $_ := set $defaults "users.guest_networks" $everybody -}}
   {{- $_ := set $defaults "data.clear" "refuse" -}}
+  {{- /* Guests may use the data port, so this keeps it as closed as it is without them. */ -}}
+  {{- if include "godwit.isGiven" (list $values "tls.client_ca_file") -}}
+    {{- $_ := set $defaults "data.allow" "127.0.0.1" -}}
+  {{- else if not (or $values.networkPolicy.enabled (include "godwit.isGiven" (list $values "tcp.allow"))) -}}
+    {{- $_ := set $defaults "data.allow" "10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,100.64.0.0/10,fc00::/7" -}}
+  {{- end -}}
 {{- end -}}
 {{- range $option, $value := $defaults -}}
   {{- if not (include "godwit.isGiven" (list $values $option)) }}{{ $_ := set $options $option $value }}{{ end -}}

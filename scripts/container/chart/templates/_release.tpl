@@ -56,7 +56,7 @@
 {{- end -}}
 
 {{/* Not empty if metrics have brought users to a release whose clients need no login, and its generated Secret may lack the line for them.
-     An immutable Secret cannot get that line later. Nor can it have the line from the start, because users.enabled could not remove it.
+     An immutable Secret cannot get that line later, and gets none in advance, because users.enabled could not remove it.
      Whoever sets one of the three options arranges the login without the chart. */}}
 {{- define "godwit.needsGuestNetworks" -}}
 {{- $values := .Values -}}
@@ -122,12 +122,16 @@
     {{- fail "Kubernetes lets no upgrade change persistence: follow \"More memory\" in docs/operations.md" -}}
   {{- end -}}
 
-  {{- /* Running pods may admit clients without a login although their users have no line for them. */ -}}
+  {{- /* Running pods may admit clients without a login although their users have no line for them: all clients, or those of the data port. */ -}}
   {{- $pod := toJson .spec.template -}}
-  {{- $hadGuests := regexMatch `(?i)users[._](guests|guest_networks)\b` $pod -}}
+  {{- $hadGuests := or (regexMatch `(?i)users[._](guests|guest_networks)\b` $pod) (not (contains "--set=users.file=" $pod)) -}}
   {{- $keepsGuests := include "godwit.isGiven" (list $values "users.guest_networks") -}}
-  {{- if and (not (or $values.users.enabled $keepsGuests)) (eq (include "godwit.ownUsers" $) "closed") (or $hadGuests (not (contains "--set=users.file=" $pod))) -}}
-    {{- fail (printf "metrics.enabled would lock out all clients without a login: if there are such clients, add the line `all write none *` to the key `users` of the Secret %s, and otherwise set users.enabled=true" $values.existingSecret) -}}
+  {{- if and (not (or $values.users.enabled $keepsGuests)) (eq (include "godwit.ownUsers" $) "closed") -}}
+    {{- if $hadGuests -}}
+      {{- fail (printf "metrics.enabled would lock out all clients without a login: if there are such clients, add the line `all write none *` to the key `users` of the Secret %s, and otherwise set users.enabled=true" $values.existingSecret) -}}
+    {{- else if not (include "godwit.isGiven" (list $values "data.clear")) -}}
+      {{- fail (printf "the users of the Secret %s demand a login, also at the data port: set users.enabled=true, or options.data.clear=allow if the clients of that port have none" $values.existingSecret) -}}
+    {{- end -}}
   {{- end -}}
 {{- else -}}
   {{- if and .Release.IsUpgrade (not $values.replicas) (lookup "v1" "Service" .Release.Namespace (printf "%s-peers" $name)) -}}

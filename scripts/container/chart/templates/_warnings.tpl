@@ -52,7 +52,7 @@ WARNING: Clients still need no login. Remove the line with the proof `none` from
   {{- if not .Values.tls.enabled }}
 WARNING: Passwords cross the network in clear. Set tls.enabled=true.
   {{- end }}
-  {{- if ne (get $options "data.clear") "refuse" }}
+  {{- if eq (get $options "data.clear") "allow" }}
 WARNING: The data port serves all keys without a login. Remove options.data.clear.
   {{- end }}
 {{- else }}

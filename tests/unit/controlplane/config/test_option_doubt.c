@@ -59,6 +59,10 @@ static void a_doubtful_value_is_an_error(void)
 		{ "storage.snapshot: !!binary L2E=", "no tags" },
 		{ "storage.snapshot: /a\n  memory 2G", "line below" },
 		{ "migration.rate: 100Mb", "not bits" },
+		{ "tcp.password_file:", "would lack this guard" },
+		{ "users.file: ''", "would lack this guard" },
+		{ "admin.token_file: []", "would lack this guard" },
+		{ "users.guests_networks: 10.0.0.0/8", "did you mean users.guest_networks?" },
 		{ "users.guests: on", "first add the line `all write none *`" },
 		{ "users:\n  guests_comment: ignored", ":2: users.guests_comment: unknown key; remove it" },
 	};
@@ -100,6 +104,17 @@ static void clear_values_are_accepted_and_so_is_what_is_printed_of_them(void)
 	free(printed);
 }
 
+static void an_empty_variable_is_ignored_unless_it_would_remove_a_guard(void)
+{
+	char *const harmless[] = { "GODWITD_CLUSTER_JOIN=", "GODWITD_DATA_UNKNOWN=", NULL };
+	char *const guard[] = { "GODWITD_TCP_PASSWORD_FILE=", NULL };
+	struct options options;
+
+	options_init(&options);
+	CU_ASSERT_EQUAL(options_load_environment(&options, harmless, stdout), 0);
+	CU_ASSERT_NOT_EQUAL(options_load_environment(&options, guard, stdout), 0);
+}
+
 static void a_control_character_is_named_and_not_printed(void)
 {
 	struct options options;
@@ -115,6 +130,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_doubtful_value_is_an_error),
 		UNIT_TEST(clear_values_are_accepted_and_so_is_what_is_printed_of_them),
+		UNIT_TEST(an_empty_variable_is_ignored_unless_it_would_remove_a_guard),
 		UNIT_TEST(a_control_character_is_named_and_not_printed),
 		{ NULL, NULL },
 	};

@@ -194,7 +194,7 @@ static void values_may_be_written_in_several_ways(void)
 		{ "migration.cpu=50%", "migration.cpu=50" },
 		{ "admin.listen=localhost:7790", "admin.listen=127.0.0.1:7790" },
 		{ "admin.listen=[0:0::1]:7790", "admin.listen=[::1]:7790" },
-		{ "admin.token_file=", "admin.token_file=none" },
+		{ "cluster.key_file=", "cluster.key_file=none" },
 		{ "cluster.fencing=null", "cluster.fencing=majority" },
 		{ "data.port.host_address=~", "data.port.host_address=auto" },
 		{ "storage.memory=null", "storage.memory=1G" },
