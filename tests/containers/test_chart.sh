@@ -179,7 +179,7 @@ test_public_addresses_are_admitted_only_behind_another_guard() {
 test_an_immutable_secret_is_ready_for_metrics() {
 	render >"$WORK/rendered"
 	expect_equal "keys" "$(rendered Secret/godwit '" ".join(it["data"])')" "admin.secret prometheus.secret users"
-	expect_match "users" "$(rendered Secret/godwit 'base64.b64decode(it["data"]["users"])')" '^b.# This line lets.*enabled..nadmin .*prometheus read'
+	expect_match "users" "$(rendered Secret/godwit 'base64.b64decode(it["data"]["users"])')" '^b.admin .*prometheus read'
 }
 
 test_a_pod_is_told_its_host_or_zone() {

@@ -365,7 +365,7 @@ static void memcacheds_arguments_make_a_cache(void)
 	       "listen: '127.0.0.2:11311,127.0.0.1:9'", "value_size_max: 2M", "flush_all: off",
 	       "list_keys: off", "idle_ms: 30000", "kind: socket", "idle: adaptive");
 	PARSE(&f, "--memcached", "-M", "-s", "/run/m", "-l", "10.0.0.1", "-a", "0770");
-	PRINTS(&f, "eviction: none", "listen: /run/m", "socket_mode: group", "memory: 64M");
+	PRINTS(&f, "eviction: never", "listen: /run/m", "socket_mode: group", "memory: 64M");
 	PARSE(&f, "--memcached", "-s", "/run/m");
 	PRINTS(&f, "socket_mode: owner");
 	PARSE(&f, "--memcached", "--set", "memcached.listen=/run/m", "--set", "storage.mode=store");
@@ -559,9 +559,10 @@ static void every_option_has_a_variable_of_its_own(void)
 	fclose(out);
 	for (const char *row = reference; (row = strstr(row + 1, "\n| `")); count++) {
 		struct options options;
+		char value[32] = "name"; /* for an option whose default is empty */
 
-		CU_ASSERT_EQUAL_FATAL(sscanf(row, "\n| `%63[^`]", key), 1);
-		snprintf(variable, sizeof(variable), "GODWITD_%s=null", key);
+		CU_ASSERT_FATAL(sscanf(row, "\n| `%63[^`]` |%*[^|]| `%31[^`]", key, value) >= 1);
+		snprintf(variable, sizeof(variable), "GODWITD_%s=%s", key, value);
 		for (char *at = variable; *at != '='; at++)
 			*at = (char)(*at == '.' ? '_' : toupper(*at));
 		options_init(&options);

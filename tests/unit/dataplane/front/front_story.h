@@ -101,7 +101,7 @@ static inline struct story *begin_sized(const struct front_dialect *dialect, uin
 	story->host.proxy->world.send = send_with_room;
 	core->guest = (struct core_guest){ .answer = answer, .context = story };
 	front_session_init(&story->front, &story->host, dialect);
-	story->front.client = node_address_ipv4(0x0a000002, 40000);
+	story->front.client = node_address_ipv4(0x7f000001, 40000);
 	story->output.bytes = story->bytes;
 	story->output.size = OUTPUT_SIZE;
 	return story;

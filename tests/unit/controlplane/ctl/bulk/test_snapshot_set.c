@@ -119,9 +119,11 @@ static void expect(const char *const *words, enum ctl_exit code, const char *out
 }
 
 #define LINE(key, value) "{\"key\":\"" key "\",\"value\":\"" value "\"}\n"
-#define REPORT(state, items, partitions, former)                                                   \
+#define REPORT(state, items, partitions, former, members)                                          \
 	"{\"state\": \"" state "\", \"items\": " #items ", \"partitions\": " #partitions           \
-	", \"cluster_partitions\": 2, \"former_partitions\": " #former "}\n"
+	", \"cluster_partitions\": 2, \"former_partitions\": " #former ", \"members\": [" members "]}\n"
+/* These files name no member. */
+#define NAMELESS "\"\""
 
 static void former_partitions_count_from_their_first_section(void)
 {
@@ -133,7 +135,7 @@ static void former_partitions_count_from_their_first_section(void)
 
 	expect(CTL_WORDS("snapshot", "export", save(&a)), CTL_OK, LINE("0", "a") LINE("1", "a"));
 	expect(CTL_WORDS("-o", "json", "snapshot", "check", a.path), CTL_OK,
-	       REPORT("whole", 2, 2, 1));
+	       REPORT("whole", 2, 2, 1, NAMELESS));
 }
 
 static void the_highest_rank_wins_within_a_cluster(void)
@@ -150,13 +152,13 @@ static void the_highest_rank_wins_within_a_cluster(void)
 	expect(CTL_WORDS("snapshot", "export", save(&a), save(&b)), CTL_OK,
 	       LINE("1", "a") LINE("0", "b"));
 	expect(CTL_WORDS("-o", "json", "snapshot", "check", b.path, a.path, a.path), CTL_OK,
-	       REPORT("whole", 2, 2, 1));
+	       REPORT("whole", 2, 2, 1, NAMELESS ", " NAMELESS ", " NAMELESS));
 	b.cluster_id = 8;
 	expect(CTL_WORDS("snapshot", "export", a.path, save(&b)), CTL_OK,
 	       LINE("0", "a") LINE("1", "a") LINE("0", "b") LINE("1", "b"));
 	a.cluster_id = b.cluster_id = 0;
 	expect(CTL_WORDS("-o", "json", "snapshot", "check", save(&a), save(&b)), CTL_OK,
-	       REPORT("whole", 4, 2, 1));
+	       REPORT("whole", 4, 2, 1, NAMELESS ", " NAMELESS));
 }
 
 static void a_placeholder_does_not_hide_a_missing_file(void)
@@ -168,7 +170,7 @@ static void a_placeholder_does_not_hide_a_missing_file(void)
 				    { .partition = 1, .epoch = 1, .saved_ms = 1 } } };
 
 	expect(CTL_WORDS("-o", "json", "snapshot", "check", save(&a), a.path), CTL_NO,
-	       REPORT("incomplete", 1, 1, 0));
+	       REPORT("incomplete", 1, 1, 0, NAMELESS ", " NAMELESS));
 }
 
 static void the_status_counts_former_partitions(void)
