@@ -148,7 +148,7 @@ test_keys_are_rotated_without_a_pause() {
 }
 
 reports_the_key_file() {
-	[[ $(ctl "$1" cluster check | xargs -d '\n' | tr -s ' ') == *"none of this member's present keys"* ]]
+	[[ $(ctl "$1" cluster check 2>&1 | xargs -d '\n' | tr -s ' ') == *"none of this member's present keys"* ]]
 }
 
 test_a_member_takes_a_strange_key_only_on_an_order() {

@@ -44,7 +44,7 @@ kill_and_recover() {
 
 # Whether the check tells of the dead member and of nothing else. A case that fails shows what it said.
 tells_no_loss() {
-	ctl a cluster check --strict >"$WORK/output" 2>&1 || true
+	verdict a --strict >"$WORK/output" || true
 	[ "$(cut -d : -f 1 "$WORK/output" | tr -s ' ')" = "problem n3 is dead and owns no partitions" ]
 }
 

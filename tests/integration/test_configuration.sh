@@ -86,15 +86,13 @@ test_check_config_warns_of_a_token_with_a_name_before_it() {
 	expect_match "warning" "$(cat "$WORK/output")" 'warning admin: the token contains spaces'
 }
 
-test_a_doubtful_value_gets_a_warning_from_every_action() {
-	local action doubtful=(--set data.port.kind=socket --set cluster.zone=null --set data.allow= --set data.allow=127.0.0.1)
+test_every_action_refuses_a_doubtful_value() {
+	local action doubtful=(--set data.port.kind=socket --set cluster.zone=null --set data.allow=)
 	net_create a
-	for action in --check-config --print-config; do
-		expect_equal "exit code" "$(code_of in_net a "$GODWITD" $action "${doubtful[@]}")" 0
-		expect_match "warning" "$(grep 'warning config' "$WORK/output")" '^[^=]*key=cluster.zone value="null" at="--set"$'
+	for action in --check-config --print-config --set=log.level=info; do
+		expect_equal "exit code" "$(code_of in_net a timeout 60 "$GODWITD" $action "${doubtful[@]}")" 2
+		expect_match "errors" "$(cat "$WORK/output")" '^--set: cluster.zone: this word would be the name.*--set: data.allow: the list is empty'
 	done
-	node_start a "${doubtful[@]}"
-	logged a 'warning config: .*key=cluster.zone' || fail "no warning at the start"
 }
 
 test_check_config_tells_an_address_in_use() {

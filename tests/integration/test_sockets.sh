@@ -46,8 +46,9 @@ test_the_hints_lead_to_a_second_node() {
 	expect_match "port" "$(ctl a --admin 127.0.0.1:7781 status)" '127.0.0.2 UDP 7700, port socket'
 }
 
-has_udp_socket() {
-	in_net a ss -Huan | grep -qv ':7700 '
+# The kernel counts each connection that a closed port has refused.
+has_tried_the_admin_address() {
+	[ "$(in_net a nstat -asz TcpAttemptFails | awk '/^Tcp/ { print $2 }')" -gt 0 ]
 }
 
 test_a_command_waits_for_a_node_that_has_no_socket_yet() {
@@ -55,7 +56,7 @@ test_a_command_waits_for_a_node_that_has_no_socket_yet() {
 	as_nobody
 	ctl a --timeout 60s set greeting hello >"$WORK/output" 2>&1 &
 	local command=$!
-	wait_until 10 has_udp_socket
+	wait_until 10 has_tried_the_admin_address
 	node_start a
 	wait $command || fail "the node was not found"
 }
