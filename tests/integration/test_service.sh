@@ -293,8 +293,8 @@ test_the_service_with_its_own_interface_reads_the_files_of_its_user() {
 		--set admin.token_file="$WORK/key" --set memcached.listen=11211 --set tcp.password_file="$WORK/passwords"
 	expect_match "port" "$(ctl a --token-file "$WORK/key" status)" 'port tap'
 	wait_until $READY_S_MAX logged a 'memcached: clients can connect'
-	expect_equal "a write with a password of that file" "$(printf 'set login 0 0 %d\r\n%s\r\nms key 1\r\nv\r\nquit\r\n' \
-		"$(head -n 1 "$WORK/passwords" | tr -d '\n' | wc -c)" "$(head -n 1 "$WORK/passwords" | tr : ' ')" | in_net a nc 127.0.0.1 11211 | tr -d '\r' | xargs)" "STORED HD"
+	expect_equal "a write with a password of that file" \
+		"$(printf 'set login 0 0 13\r\nuser password\r\nms key 1\r\nv\r\nquit\r\n' | in_net a nc 127.0.0.1 11211 | tr -d '\r' | xargs)" "STORED HD"
 	node_stop a
 	expect_equal "owner of the snapshot" "$(stat -c %u "$WORK/state/snapshot")" 65534
 }
