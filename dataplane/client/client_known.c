@@ -272,8 +272,12 @@ static bool wins_first_choice(struct godwit *client, const struct client_session
 	struct client_known *known = &client->known;
 	struct client_choice *choice = &known->choice;
 
-	if (tally.total <= 1)
+	if (tally.total <= 1) {
+		/* Logins would otherwise still want a cluster that has won an earlier choice. */
+		if (known->cluster->chosen_tag != tag)
+			known->cluster->chosen_tag = WIRE_CLUSTER_UNTOLD;
 		return true;
+	}
 	if (choice->last_us == 0 || client->now_us > choice->last_us + pause_us_of(session))
 		choice->due_us = client->now_us + MIN(CHOICE_US, client_call_us(client) / 4);
 	choice->last_us = client->now_us;
@@ -299,7 +303,9 @@ bool client_known_admits(struct godwit *client, struct client_session *session, 
 
 	follow_tag(client);
 	note_vote(client, session, tag, reply);
-	/* A session that is being proved has won before. Its login may have outlasted the votes. */
+	/* A session in the second step of its handshake is not judged again. Its node has won the
+	 * choice in the first step, and the votes may have expired while the client fetched a ticket.
+	 */
 	if (known->tag == WIRE_CLUSTER_UNTOLD)
 		return session->state == CLIENT_SESSION_PROVING ||
 		       wins_first_choice(client, session, tag, reply);

@@ -196,7 +196,8 @@ struct godwit_security {
 /* Like godwit_open(), for a handle that logs in as a user, and encrypts and authenticates all requests and replies. It never falls back to
  * clear text, and renews its ticket by itself. 'security' serves only this handle, and outlives it.
  *
- * GODWIT_DENIED: the login or its ticket was refused. godwit_open() returns that if the nodes have data.clear: refuse.
+ * GODWIT_DENIED: the login or its ticket was refused. godwit_open() returns that if the nodes serve no client in clear. That is so with
+ * data.clear: refuse, and by default if a password, users or a private socket guard the items at another port.
  */
 GODWIT_API enum godwit_status godwit_open_sealed(struct godwit **client, const char *seeds,
 						 const struct godwit_options *options,

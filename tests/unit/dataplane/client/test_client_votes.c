@@ -349,6 +349,27 @@ static void a_new_client_logs_in_at_the_cluster_of_the_majority(void)
 	fake_server_destroy(fake);
 }
 
+/* Another handle has chosen a cluster, which has ended before it granted a session. */
+static void a_former_choice_does_not_block_the_login_at_a_single_address(void)
+{
+	struct fake_server *fake = use(create_as("o"));
+	const struct client_world world = fake->client->world;
+	struct godwit *first = fake->client;
+	struct godwit_cluster *cluster;
+
+	unit_security()->fetch = note_wanted_tag;
+	fake->refusing = 0b1;
+	fake->received = fake->sent = 0;
+	CU_ASSERT_EQUAL_FATAL(client_cluster_create(&cluster, seeds, unit_security(), &world),
+			      GODWIT_OK);
+	cluster->chosen_tag = OTHER;
+	CU_ASSERT_EQUAL(client_open_in(&fake->client, cluster, nullptr, &world), GODWIT_DENIED);
+	CU_ASSERT_NOT_EQUAL(wanted_tag, OTHER);
+	godwit_cluster_release(cluster);
+	godwit_close(first);
+	fake_server_destroy(fake);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -368,6 +389,7 @@ int main(void)
 		UNIT_TEST(a_new_client_takes_no_cluster_in_a_tie),
 		UNIT_TEST(rare_calls_fail_in_a_tie_until_the_stranger_ends),
 		UNIT_TEST(a_new_client_logs_in_at_the_cluster_of_the_majority),
+		UNIT_TEST(a_former_choice_does_not_block_the_login_at_a_single_address),
 		{ nullptr, nullptr },
 	};
 
