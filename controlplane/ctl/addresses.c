@@ -2,7 +2,6 @@
 /* Compares what the admin address says of its node with what the data ports say of theirs. */
 #include "controlplane/ctl/addresses.h"
 
-#include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -10,7 +9,9 @@
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/hello_probe.h"
 #include "controlplane/ctl/text/json_path.h"
+#include "controlplane/ctl/this_host.h"
 #include "dataplane/client/client_default.h"
+#include "dataplane/client_tls/godwit_tls.h"
 #include "dataplane/wire/wire_hello.h"
 
 /* An admin address that is down delays a command that does not need it by at most this time. */
@@ -27,9 +28,26 @@ enum ctl_exit addresses_fail_for_syntax(struct ctl *ctl)
 enum ctl_exit addresses_fail_for_silence(struct ctl *ctl)
 {
 	return command_fail(ctl, CTL_UNREACHABLE,
-			    "%s: no server answers; is godwitd running there? Firewalls and its "
-			    "data.allow, which init --trust sets, must admit UDP from this host",
+			    "%s: no server answers; is godwitd running there? Firewalls must "
+			    "admit UDP. A node also ignores public addresses, and hosts outside "
+			    "its tcp.allow or data.allow: list this host in its data.allow",
 			    ctl->server);
+}
+
+enum kinship {
+	KINSHIP_UNKNOWN,
+	KINSHIP_STRANGERS,
+	KINSHIP_SAME_CLUSTER,
+	KINSHIP_SAME_NODE,
+};
+
+static enum kinship kinship_of(struct node_identity one, struct node_identity other)
+{
+	if (one.boot_id && one.boot_id == other.boot_id)
+		return KINSHIP_SAME_NODE;
+	if (one.tag <= WIRE_CLUSTER_NONE_YET || other.tag <= WIRE_CLUSTER_NONE_YET)
+		return KINSHIP_UNKNOWN;
+	return one.tag == other.tag ? KINSHIP_SAME_CLUSTER : KINSHIP_STRANGERS;
 }
 
 /* ---- what the admin address says ---- */
@@ -63,6 +81,26 @@ static struct node_address read_data_address(const json_t *status)
 
 /* ---- a missing data address ---- */
 
+/* Without any address, a command goes to the default data address while the default admin address
+ * does not tell its own. So it must not go to another cluster at other times.
+ */
+static enum ctl_exit check_default_server(struct ctl *ctl, struct node_identity node)
+{
+	const char *server = client_default_server();
+	struct hello_probe probe;
+
+	if (ctl->admin_origin != CTL_BY_DEFAULT || strcmp(server, ctl->server) == 0 ||
+	    !hello_probe_init(&probe, server) || !this_host_has(&probe.addresses[0]))
+		return CTL_OK;
+	hello_probe_run(&probe, 0);
+	if (kinship_of(probe.nodes[0], node) != KINSHIP_STRANGERS)
+		return CTL_OK;
+	return command_fail(ctl, CTL_USAGE,
+			    "nothing was done: this host's default addresses are not of the same "
+			    "cluster: choose one with --server %s or --admin %s",
+			    server, ctl->admin);
+}
+
 /* Behind NAT, only the host of the admin address may be reachable, so that is tried too. A loopback
  * or private address can lead to another node from here, which the boot id reveals.
  */
@@ -86,7 +124,7 @@ enum ctl_exit addresses_derive_server(struct ctl *ctl, const json_t *status)
 	found = hello_probe_find(&probe, boot_id, ctl->timeout_ms);
 	if (found) {
 		node_address_format(found, ctl->found_server);
-		return CTL_OK;
+		return check_default_server(ctl, probe.nodes[found - probe.addresses]);
 	}
 	if (!probe.nodes[0].boot_id)
 		return addresses_fail_for_silence(ctl);
@@ -141,16 +179,46 @@ static bool is_named_node(struct ctl *ctl, struct hello_probe *servers, const js
 	return index < servers->count && !servers->nodes[index].boot_id;
 }
 
-static bool leads_to_named_node(struct ctl *ctl, struct hello_probe *servers, const char *admin)
+/* A node withholds its status while it loads its snapshot, and from a caller without the right. */
+enum admin_match {
+	ADMIN_MATCH_NO,
+	ADMIN_MATCH_WITHHELD,
+	ADMIN_MATCH_YES,
+};
+
+/* Finds out whether 'admin' is of a node of 'servers', and leaves it in ctl->admin. */
+static enum admin_match try_admin(struct ctl *ctl, struct hello_probe *servers, const char *admin,
+				  bool may_get_token)
 {
+	const char *token_file = ctl->token_file;
 	json_t *status = nullptr;
-	bool leads;
+	enum admin_match match;
 
 	ctl->admin = admin;
-	leads = ask_admin(ctl, "/v1/status", false, &status) == CTL_OK &&
-		is_named_node(ctl, servers, status, 0);
+	ctl->token_file = may_get_token ? token_file : nullptr;
+	if (ask_admin(ctl, "/v1/status", false, &status) == CTL_OK)
+		match = is_named_node(ctl, servers, status, 0) ? ADMIN_MATCH_YES : ADMIN_MATCH_NO;
+	else
+		match = ctl->has_admin_answered ? ADMIN_MATCH_WITHHELD : ADMIN_MATCH_NO;
+	ctl->token_file = token_file;
 	json_decref(status);
-	return leads;
+	return match;
+}
+
+/* Asks for /v1/health, which needs no token. CTL_UNREACHABLE also stands for a node that is starting
+ * or stopping, and ctl->has_admin_answered is set then.
+ */
+static enum ctl_exit ask_for_health(struct ctl *ctl)
+{
+	const uint32_t timeout_ms = ctl->timeout_ms;
+	json_t *health = nullptr;
+	enum ctl_exit code;
+
+	ctl->timeout_ms = MIN(timeout_ms, SPARE_ADMIN_MS);
+	code = ask_admin(ctl, "/v1/health", false, &health);
+	ctl->timeout_ms = timeout_ms;
+	json_decref(health);
+	return code;
 }
 
 static const char *admin_at_servers(struct ctl *ctl, uint16_t port)
@@ -161,31 +229,66 @@ static const char *admin_at_servers(struct ctl *ctl, uint16_t port)
 	return is_valid ? ctl->derived_admin : ctl->server;
 }
 
-/* A node's admin address is on loopback by default, so the node of this host is tried first. Then
- * come the named hosts, at the default port, and with HTTPS also at the port that `init` chooses.
+/* Sets ctl->admin, and returns whether it has proven to be of a node of 'servers'.
+ *
+ * A node's admin address is on loopback by default, so that is tried first. It gets the token only if
+ * a named node may run on this host. Then come the named hosts, with HTTPS at the port of `init`, and
+ * at the default port. If nothing listens there, an address that has withheld its status is kept.
  */
-static enum ctl_exit derive_admin(struct ctl *ctl, bool is_probe)
+static bool choose_admin(struct ctl *ctl, struct hello_probe *servers)
 {
-	const bool is_secure = admin_is_secure(ctl);
-	struct hello_probe servers;
+	enum admin_match local, of_init = ADMIN_MATCH_NO;
+	bool is_here = false;
+
+	for (size_t i = 0; i < servers->count; i++)
+		is_here |= this_host_has(&servers->addresses[i]);
+	local = try_admin(ctl, servers, client_default_admin(), is_here);
+	if (local != ADMIN_MATCH_YES && admin_is_secure(ctl))
+		of_init = try_admin(ctl, servers, admin_at_servers(ctl, CLIENT_ADMIN_PORT_OF_INIT),
+				    true);
+	if (local == ADMIN_MATCH_YES || of_init == ADMIN_MATCH_YES)
+		return true;
+	/* A node at 127.0.0.1 is more likely to have that admin address than one at 127.0.0.2. */
+	if (!is_here || (node_address_is_loopback(&servers->addresses[0]) &&
+			 strcmp(client_default_server(), CLIENT_SERVER_ON_INTERFACE) != 0))
+		local = ADMIN_MATCH_NO;
+	ctl->admin = admin_at_servers(ctl, GODWIT_ADMIN_PORT_DEFAULT);
+	if (local == ADMIN_MATCH_NO && of_init == ADMIN_MATCH_NO)
+		return false;
+	ask_for_health(ctl);
+	if (!ctl->has_admin_answered)
+		ctl->admin = of_init == ADMIN_MATCH_WITHHELD
+				     ? admin_at_servers(ctl, CLIENT_ADMIN_PORT_OF_INIT)
+				     : client_default_admin();
+	return false;
+}
+
+/* A probe must work without the status. An admin port on all addresses also answers for a node that
+ * is down, so the named data port has to answer too, unless the node is starting or stopping.
+ */
+static enum ctl_exit check_probe_without_status(struct ctl *ctl, struct hello_probe *servers)
+{
+	if (!ctl->has_admin_answered || ask_for_health(ctl) == CTL_UNREACHABLE)
+		return CTL_OK;
+	hello_probe_run(servers, ctl->timeout_ms);
+	return servers->answer_count ? CTL_OK : addresses_fail_for_silence(ctl);
+}
+
+static enum ctl_exit derive_admin(struct ctl *ctl, struct hello_probe *servers, bool is_probe)
+{
 	json_t *status = nullptr;
 	enum ctl_exit code;
 
-	if (!hello_probe_init(&servers, ctl->server))
-		return addresses_fail_for_syntax(ctl);
-	if (leads_to_named_node(ctl, &servers, client_default_admin()) ||
-	    (is_secure &&
-	     leads_to_named_node(ctl, &servers, admin_at_servers(ctl, CLIENT_ADMIN_PORT_OF_INIT))))
+	if (choose_admin(ctl, servers))
 		return CTL_OK;
-	ctl->admin = admin_at_servers(ctl, CLIENT_ADMIN_PORT);
-	/* A probe needs no token and no started node, although the status needs both. */
-	is_probe &= servers.addresses[0].port == WIRE_PORT_DEFAULT;
+	/* A node with another data port probably has another admin port too. */
+	is_probe &= servers->addresses[0].port == WIRE_PORT_DEFAULT;
 	code = ask_admin(ctl, "/v1/status", !is_probe, &status);
 	if (code != CTL_OK)
-		return is_probe ? CTL_OK : code;
-	if (!is_named_node(ctl, &servers, status, ctl->timeout_ms))
+		return is_probe ? check_probe_without_status(ctl, servers) : code;
+	if (!is_named_node(ctl, servers, status, ctl->timeout_ms))
 		code = command_fail(
-			ctl, servers.answer_count ? CTL_USAGE : CTL_UNREACHABLE,
+			ctl, servers->answer_count ? CTL_USAGE : CTL_UNREACHABLE,
 			"nothing was done: %s is the admin address of the node %s, which "
 			"does not answer at %s; name the admin address with --admin",
 			ctl->admin, json_text_at(status, "node.name"), ctl->server);
@@ -194,22 +297,6 @@ static enum ctl_exit derive_admin(struct ctl *ctl, bool is_probe)
 }
 
 /* ---- two named addresses ---- */
-
-enum kinship {
-	KINSHIP_UNKNOWN,
-	KINSHIP_STRANGERS,
-	KINSHIP_SAME_CLUSTER,
-	KINSHIP_SAME_NODE,
-};
-
-static enum kinship kinship_of(struct node_identity one, struct node_identity other)
-{
-	if (one.boot_id && one.boot_id == other.boot_id)
-		return KINSHIP_SAME_NODE;
-	if (one.tag <= WIRE_CLUSTER_NONE_YET || other.tag <= WIRE_CLUSTER_NONE_YET)
-		return KINSHIP_UNKNOWN;
-	return one.tag == other.tag ? KINSHIP_SAME_CLUSTER : KINSHIP_STRANGERS;
-}
 
 static enum kinship closest_kinship(const struct hello_probe *servers, struct node_identity node)
 {
@@ -281,51 +368,66 @@ static enum ctl_exit compare_addresses(struct ctl *ctl, const struct hello_probe
 		kinship == KINSHIP_SAME_CLUSTER ? "node" : "cluster");
 }
 
-static enum ctl_exit compare_admin(struct ctl *ctl)
-{
-	const bool needs_proof = ctl->admin_origin < ctl->server_origin;
-	struct hello_probe servers;
+/* ---- the checks before the first use ---- */
 
-	if (!hello_probe_init(&servers, ctl->server))
-		return needs_proof ? addresses_fail_for_syntax(ctl) : CTL_OK;
-	hello_probe_run(&servers, needs_proof ? ctl->timeout_ms : 0);
-	if (servers.answer_count == 0)
-		return needs_proof ? addresses_fail_for_silence(ctl) : CTL_OK;
-	return compare_addresses(ctl, &servers, needs_proof);
+/* Greets the nodes of ctl->server, and refuses a list with two clusters. '*tag' is that of the one
+ * cluster, or WIRE_CLUSTER_UNTOLD if no member has answered.
+ */
+static enum ctl_exit greet_servers(struct ctl *ctl, struct hello_probe *servers, bool must_answer,
+				   uint32_t *tag)
+{
+	*tag = WIRE_CLUSTER_UNTOLD;
+	hello_probe_run(servers, must_answer ? ctl->timeout_ms : 0);
+	for (size_t i = 0; i < servers->count; i++) {
+		if (servers->nodes[i].tag <= WIRE_CLUSTER_NONE_YET)
+			continue;
+		if (*tag != WIRE_CLUSTER_UNTOLD && *tag != servers->nodes[i].tag)
+			return command_fail(ctl, CTL_USAGE,
+					    "nothing was done: the servers %s are not of the same "
+					    "cluster: list only nodes of one cluster",
+					    ctl->server);
+		*tag = servers->nodes[i].tag;
+	}
+	return must_answer && servers->answer_count == 0 ? addresses_fail_for_silence(ctl) : CTL_OK;
 }
 
 /* This is ctl->check_addresses. */
 static enum ctl_exit check_admin(struct ctl *ctl, bool is_probe)
 {
-	enum ctl_exit code;
+	const bool follows_server = ctl->admin_origin < ctl->server_origin;
+	const bool is_named = ctl->admin_origin != CTL_BY_DEFAULT;
+	struct hello_probe servers;
+	enum ctl_exit code = CTL_OK;
 
 	if (ctl->is_admin_checked || ctl->server_origin == CTL_BY_DEFAULT ||
 	    ctl->admin_origin > ctl->server_origin)
 		return CTL_OK;
-	code = ctl->admin_origin == CTL_BY_DEFAULT ? derive_admin(ctl, is_probe)
-						   : compare_admin(ctl);
+	if (follows_server && ctl->command->effect == COMMAND_CHANGES_NODE &&
+	    strchr(ctl->server, ','))
+		return command_fail(ctl, CTL_USAGE,
+				    "%s changes one node: name it alone in --server",
+				    ctl->command->name);
+	if (!hello_probe_init(&servers, ctl->server))
+		return follows_server ? addresses_fail_for_syntax(ctl) : CTL_OK;
+	if (is_named || servers.count > 1)
+		code = greet_servers(ctl, &servers, is_named && follows_server, &(uint32_t){});
+	if (code == CTL_OK && !is_named)
+		code = derive_admin(ctl, &servers, is_probe);
+	else if (code == CTL_OK && servers.answer_count > 0)
+		code = compare_addresses(ctl, &servers, follows_server);
 	ctl->is_admin_checked = code == CTL_OK;
 	return code;
 }
 
-static bool has_two_clusters(const struct hello_probe *servers)
+enum ctl_exit addresses_check_server(struct ctl *ctl, bool has_login, uint32_t *login_tag)
 {
-	for (size_t i = 0; i < servers->count; i++) {
-		for (size_t k = 0; k < i; k++) {
-			if (kinship_of(servers->nodes[i], servers->nodes[k]) == KINSHIP_STRANGERS)
-				return true;
-		}
-	}
-	return false;
-}
-
-enum ctl_exit addresses_check_server(struct ctl *ctl)
-{
-	const bool has_both = ctl->admin_origin >= ctl->server_origin;
-	const bool needs_proof = ctl->admin_origin > ctl->server_origin;
+	const bool has_both = has_login ? ctl->admin_origin != CTL_BY_DEFAULT
+					: ctl->admin_origin >= ctl->server_origin;
+	const bool needs_proof = ctl->admin_origin != ctl->server_origin;
 	const uint32_t timeout_ms = ctl->timeout_ms;
 	struct hello_probe servers;
-	enum ctl_exit code = CTL_OK;
+	enum ctl_exit code;
+	uint32_t tag;
 
 	if (ctl->is_server_checked || ctl->server_origin == CTL_BY_DEFAULT)
 		return CTL_OK;
@@ -333,16 +435,13 @@ enum ctl_exit addresses_check_server(struct ctl *ctl)
 		return addresses_fail_for_syntax(ctl);
 	if (servers.count == 1 && !has_both)
 		return CTL_OK;
-	hello_probe_run(&servers, timeout_ms);
-	if (servers.answer_count == 0)
-		return addresses_fail_for_silence(ctl);
-	if (has_two_clusters(&servers))
-		return command_fail(ctl, CTL_USAGE,
-				    "nothing was done: the servers %s are not of the same cluster: "
-				    "list only nodes of one cluster",
-				    ctl->server);
+	code = greet_servers(ctl, &servers, true, &tag);
+	if (code == CTL_OK && has_both && login_tag && tag != WIRE_CLUSTER_UNTOLD) {
+		*login_tag = tag;
+		return CTL_OK;
+	}
 	ctl->timeout_ms = needs_proof ? timeout_ms : MIN(timeout_ms, SPARE_ADMIN_MS);
-	if (has_both)
+	if (code == CTL_OK && has_both)
 		code = compare_addresses(ctl, &servers, needs_proof);
 	ctl->timeout_ms = timeout_ms;
 	ctl->is_server_checked = code == CTL_OK;
@@ -353,5 +452,5 @@ void addresses_init(struct ctl *ctl)
 {
 	ctl->check_addresses = check_admin;
 	if (ctl->admin_origin == CTL_BY_DEFAULT && ctl->server_origin != CTL_BY_DEFAULT)
-		ctl->admin = admin_at_servers(ctl, CLIENT_ADMIN_PORT);
+		ctl->admin = admin_at_servers(ctl, GODWIT_ADMIN_PORT_DEFAULT);
 }

@@ -24,11 +24,19 @@
  */
 void addresses_init(struct ctl *ctl);
 
-/* Sets ctl->server to the data address of the node whose reply to GET /v1/status is 'status'. */
+/* Sets ctl->server to the data address of the node whose reply to GET /v1/status is 'status'. If the
+ * user has named no address, it refuses when another cluster has this host's default data address.
+ */
 [[nodiscard]] enum ctl_exit addresses_derive_server(struct ctl *ctl, const json_t *status);
 
-/* Checks ctl->server before a client uses it. It also refuses a list with two clusters. */
-[[nodiscard]] enum ctl_exit addresses_check_server(struct ctl *ctl);
+/* Checks ctl->server before a client uses it. It also refuses a list with two clusters.
+ *
+ * 'has_login' says that the client will use ctl->admin too. A caller that passes 'login_tag' saves
+ * the requests to that address: if a cluster's tag is stored there, the caller must accept only a
+ * ticket of that cluster.
+ */
+[[nodiscard]] enum ctl_exit addresses_check_server(struct ctl *ctl, bool has_login,
+						   uint32_t *login_tag);
 
 /* These report that ctl->server is malformed, and that no node answers there. */
 enum ctl_exit addresses_fail_for_syntax(struct ctl *ctl);

@@ -54,6 +54,7 @@ struct ctl {
 	bool may_find_playground;
 	bool is_server_checked; /* see addresses.h */
 	bool is_admin_checked;
+	bool has_admin_answered; /* The last request to 'admin' has got a reply or a refusal. */
 	enum ctl_origin server_origin;
 	enum ctl_origin admin_origin;
 	enum ctl_output output;

@@ -2,7 +2,8 @@
 /* Finds out which nodes answer at a list of data addresses.
  *
  * The reply to a first HELLO has the node's boot id and its cluster's tag. That HELLO opens no
- * session and needs no login, so a node that refuses clients in clear answers it too.
+ * session and needs no login, so a node that demands a login answers it too. A node stays silent to
+ * a host that its data.allow or tcp.allow refuses, and by default to a public address.
  */
 #ifndef CONTROLPLANE_CTL_HELLO_PROBE_H
 #define CONTROLPLANE_CTL_HELLO_PROBE_H

@@ -20,8 +20,7 @@
 #define CLIENT_SERVER_ON_SOCKETS "127.0.0.1:7700"
 #define CLIENT_SERVER_ON_IPV6 "[::1]:7700"
 
-/* These are the default port of admin.listen, and the port for HTTPS in the files of `init`. */
-constexpr uint16_t CLIENT_ADMIN_PORT = 7780;
+/* The files of `godwitctl init` have HTTPS on this port. */
 constexpr uint16_t CLIENT_ADMIN_PORT_OF_INIT = 7781;
 
 static inline const char *client_default_admin(void)
@@ -29,6 +28,22 @@ static inline const char *client_default_admin(void)
 	const struct node_address localhost = node_address_localhost(0);
 
 	return node_address_is_ipv4(&localhost) ? "127.0.0.1:7780" : "[::1]:7780";
+}
+
+/* Splits the 'size' bytes of "[http[s]://]HOST[:PORT][/]". '*port' keeps its value if the text has
+ * no port. Returns false if the text is malformed, or if the host does not fit.
+ */
+[[nodiscard]] static inline bool client_admin_split(const char *text, size_t size, char *host,
+						    size_t host_size, uint16_t *port)
+{
+	const char *end = text + size, *slash;
+
+	if (strncasecmp(text, "http://", 7) == 0)
+		text += 7;
+	else if (strncasecmp(text, "https://", 8) == 0)
+		text += 8;
+	slash = memchr(text, '/', (size_t)(end - text)) ?: end;
+	return end - slash <= 1 && node_address_split(text, slash, host, host_size, port);
 }
 
 /* Writes the hosts of a list of data or admin addresses to 'text', each with 'port', as far as they
@@ -41,12 +56,10 @@ static inline const char *client_default_admin(void)
 
 	for (struct text_list entries = { .rest = list, .is_loose = true };
 	     text_list_next(&entries);) {
-		const char *scheme_end = memmem(entries.entry, entries.size, "://", 3);
-		const char *begin = scheme_end ? scheme_end + 3 : entries.entry;
-		const char *end = begin + strcspn(begin, "/," TEXT_BLANKS);
 		char host[256], address[sizeof(host) + sizeof("[]:65535")];
 
-		if (!node_address_split(begin, end, host, sizeof(host), &(uint16_t){}))
+		if (!client_admin_split(entries.entry, entries.size, host, sizeof(host),
+					&(uint16_t){}))
 			return false;
 		node_address_join(host, port, address, sizeof(address));
 		if (size + strlen(address) + sizeof(",") <= text_size)

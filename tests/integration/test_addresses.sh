@@ -139,8 +139,8 @@ test_every_way_to_name_a_node() {
 		2     2     2     GODWIT_SERVER=127.0.0.2 GODWIT_ADMIN=127.0.0.1
 		2     far   2     GODWIT_SERVER=127.0.0.1 --admin 127.0.0.2
 		far   2     2     GODWIT_ADMIN=127.0.0.1 --server 127.0.0.2
-		2     local 2     --server 127.0.0.1,127.0.0.2
-		2     local 2     --server both.example
+		2     2     2     --server 127.0.0.1,127.0.0.2
+		2     2     2     --server both.example
 		3     3     3     GODWIT_ADMIN=127.0.0.9
 		3     3     3     --server 127.0.0.9
 		3     3     3     --server 127.0.0.1:7720
@@ -165,6 +165,10 @@ test_two_members_may_be_named_together() {
 	expect_equal "an export" "$(ctl a -s 127.0.0.2 export 2>"$WORK/output")" '{"key":"k","value":"v"}'
 	expect_equal "an order for one node" "$(code_of ctl a -s 127.0.0.2 cluster leave)" 2
 	expect_match "its reason" "$(cat "$WORK/output")" 'not of the same node'
+	expect_equal "that order for a list" "$(code_of ctl a -s 127.0.0.2,127.0.0.1 cluster leave)" 2
+	unset GODWIT_ADMIN
+	expect_equal "without an admin address" "$(code_of ctl a -s 127.0.0.2,127.0.0.1 cluster leave)" 2
+	expect_match "its reason" "$(cat "$WORK/output")" 'name it alone in --server'
 }
 
 # The chart names a pod by the address of its bus, also if the pod has another one for data.
@@ -179,6 +183,10 @@ test_an_admin_port_on_all_addresses_serves_only_for_its_own_node() {
 	expect_match "by the host of its bus" "$(GODWIT_SERVER=127.0.0.3 ctl a status)" '^node +n2'
 	expect_equal "by a node of its host that is down" "$(code_of ctl a -s 127.0.0.9 --timeout 300ms cluster leave)" 3
 	expect_match "its reason" "$(cat "$WORK/output")" 'admin address of the node n2, which does not answer at 127.0.0.9'
+	unset GODWIT_TOKEN_FILE
+	wait_until 30 ctl a -s 127.0.0.2 health >"$WORK/output" 2>&1
+	expect_equal "a probe of the node that is down" "$(code_of ctl a -s 127.0.0.9 --timeout 300ms health)" 3
+	expect_match "its remedy" "$(cat "$WORK/output")" 'public addresses.*tcp.allow.*list this host in its data.allow'
 }
 
 test_the_node_of_this_host_is_found_on_a_tap() {
@@ -188,6 +196,53 @@ test_the_node_of_this_host_is_found_on_a_tap() {
 	node_launch a --set admin.token_file="$WORK/token"
 	wait_until 30 ctl a set k v >"$WORK/output"
 	expect_equal "its admin address on loopback" "$(ctl a --token-file "$WORK/token" --server 10.77.0.2 keys)" k
+	expect_equal "a probe without the token" "$(ctl a --server 10.77.0.2 health --live)" live
+	expect_equal "its status without the token" "$(code_of ctl a --server 10.77.0.2 status)" 5
+	expect_match "the remedy" "$(cat "$WORK/output")" '127.0.0.1:7780 answered 401.*--token-file'
+}
+
+# Plays a node at 127.0.0.1:7780 that loads its snapshot, and logs the headers that it gets.
+start_loading_node() {
+	ip netns exec "$(net_name a)" python3 -uc 'import http.server as h
+class Handler(h.BaseHTTPRequestHandler):
+    def do_GET(self):
+        print(self.headers)
+        is_live = self.path == "/v1/live"
+        self.send_response(200 if is_live else 503)
+        self.end_headers()
+        self.wfile.write(b"{}" if is_live else b"""{"error": {"message": "it is starting", "phase": "starting"}}""")
+h.HTTPServer(("127.0.0.1", 7780), Handler).serve_forever()' >"$WORK/headers" 2>/dev/null &
+	echo $! >>"$WORK/pids"
+	wait_until 10 ctl a health --live >"$WORK/output" 2>&1
+}
+
+test_loopback_serves_only_for_a_node_of_this_host() {
+	net_create a
+	ip -n "$(net_name a)" address add 10.1.0.1/32 dev lo
+	echo 0123456789abcdef0123456789abcdef >"$WORK/token"
+	chmod 600 "$WORK/token"
+	start_loading_node
+	expect_equal "a probe of this host" "$(ctl a --server 10.1.0.1 health --live)" live
+	expect_equal "its status" "$(code_of ctl a --server 10.1.0.1 status)" 3
+	expect_match "its reason" "$(cat "$WORK/output")" '127.0.0.1:7780 answered 503: it is starting'
+	expect_equal "a probe of another host" "$(code_of ctl a --server 10.1.0.2 health --live)" 3
+	expect_equal "its status" "$(code_of ctl a --server 10.1.0.2 --token-file "$WORK/token" status)" 3
+	expect_equal "tokens at loopback" "$(grep -c Bearer "$WORK/headers")" 0
+}
+
+# One node has the default data address, and another the default admin address.
+test_without_an_address_the_target_does_not_change() {
+	net_create a
+	lone_node local 127.0.0.1 7700 127.0.0.1:7790
+	lone_node twin 127.0.0.1 7710 127.0.0.1:7780
+	reset_items
+	expect_equal "while both serve" "$(code_of ctl a delete whose)" 2
+	expect_match "its remedy" "$(cat "$WORK/output")" 'choose one with --server 127.0.0.1:7700 or --admin 127.0.0.1:7780'
+	expect_equal "changed nodes" "$(changed_nodes)" ""
+	node_stop a/twin
+	start_loading_node
+	expect_equal "while one starts" "$(code_of ctl a --timeout 300ms delete whose)" 3
+	expect_equal "the item" "$(ctl a --server 127.0.0.1 get whose)" local
 }
 
 # Both clusters have the same CA, users and key, as a copy of production for tests may have.
@@ -211,8 +266,11 @@ test_a_login_goes_to_the_named_node() {
 	expect_equal "a node that is down" "$(code_of ctl a --admin 127.0.0.9:7781 delete whose)" 3
 	for user in admin app; do
 		expect_equal "$user's ticket of another cluster" \
-			"$(code_of ctl a --token-file "$WORK/secrets/$user.secret" -s 127.0.0.1 -a 127.0.0.2:7781 delete whose)" 2
+			"$(code_of ctl a --token-file "$WORK/secrets/$user.secret" -s 127.0.0.1 -a 127.0.0.2:7781 --timeout 1s delete whose)" 2
+		expect_equal "$user's ticket by a variable" \
+			"$(GODWIT_ADMIN=127.0.0.2:7781 code_of ctl a --token-file "$WORK/secrets/$user.secret" -s 127.0.0.1 --timeout 1s delete whose)" 2
 	done
+	expect_equal "a list of admin addresses" "$(ctl a -s 127.0.0.2 -a 127.0.0.1,127.0.0.2:7781 get whose)" far
 	expect_equal "in clear" "$(code_of ctl a --admin 127.0.0.2:7781 --clear-data --timeout 1s delete whose)" 5
 	expect_match "its reason" "$(cat "$WORK/output")" '127.0.0.2:7700: the node refuses clients in clear'
 	expect_equal "the items" "$(ctl a get whose) $(ctl a --server 127.0.0.2 get whose)" "local far"

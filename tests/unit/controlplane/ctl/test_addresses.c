@@ -156,6 +156,8 @@ static void a_list_of_servers_must_be_of_one_cluster()
 	port_start(&other, 0xb, 0xd);
 	snprintf(list, sizeof(list), "%s,%s", one.address, other.address);
 	expect(CTL_USAGE, "list only nodes of one cluster", STEPS(), CTL_WORDS("-s", list, "ping"));
+	expect(CTL_USAGE, "list only nodes of one cluster", STEPS(),
+	       CTL_WORDS("-s", list, "-a", FAKE_ADMIN, "cluster", "accept-loss"));
 	port_stop(&one);
 	port_stop(&other);
 	CU_ASSERT_EQUAL(one.ping_count + other.ping_count, 0);

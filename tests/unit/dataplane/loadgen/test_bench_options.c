@@ -195,6 +195,33 @@ static void test_the_environment_names_a_server(void)
 	check_default_server(&options);
 }
 
+static void check_server(const char *line, uint32_t ipv4)
+{
+	struct bench_options options;
+
+	check_taken(&options, line);
+	CU_ASSERT_EQUAL(node_address_to_ipv4(&options.server), ipv4);
+	CU_ASSERT_EQUAL(options.server_port, 7700);
+}
+
+static void test_the_admin_option_outranks_the_environment(void)
+{
+	setenv("GODWIT_SERVER", "10.9.8.7:1234", 1);
+	check_server("--admin 10.1.1.1:7781", 0x0a010101);
+	check_server("--admin https://10.1.1.1/,10.1.1.2:7781", 0x0a010101);
+	check_server("--admin 10.1.1.1:7790 --server 10.2.2.2", 0x0a020202);
+	check_refused("--admin 10.1.1.1:7781 --port memif:/tmp/x.sock", "name that with --server");
+	unsetenv("GODWIT_SERVER");
+}
+
+static void test_only_usual_admin_ports_tell_the_server(void)
+{
+	check_server("--admin 127.0.0.1:7781", 0x7f000001);
+	check_refused("--admin 10.1.1.1:7790", "name that with --server");
+	check_refused("--admin 127.0.0.1:7790", "name that with --server");
+	check_refused("--admin 10.1.1.1:7790,10.1.1.2:7781", "name that with --server");
+}
+
 static void test_bad_values_name_their_option(void)
 {
 	check_refused("--load many", "--load: 'many' is not a number");
@@ -273,6 +300,8 @@ int main(void)
 		UNIT_TEST(test_mixes_and_distributions),
 		UNIT_TEST(test_help_and_version),
 		UNIT_TEST(test_the_environment_names_a_server),
+		UNIT_TEST(test_the_admin_option_outranks_the_environment),
+		UNIT_TEST(test_only_usual_admin_ports_tell_the_server),
 		UNIT_TEST(test_bad_values_name_their_option),
 		UNIT_TEST(test_options_that_do_not_go_together),
 		UNIT_TEST(test_unknown_words),
