@@ -410,7 +410,10 @@ test_a_backup_outlasts_its_node_and_is_restored_beside_the_cluster() {
 	[ ! -e "$WORK/backup" ] || fail "a user with some keys has made a backup"
 	item a snapshot save >"$WORK/output"
 	expect_outcome 0 'whole.* 256 of 256 partitions' "$GODWITCTL" snapshot check "$WORK"/{a,b,c}/snapshot
-	expect_outcome 1 'incomplete.* 17[01] of 256 partitions' "$GODWITCTL" snapshot check "$WORK"/{a,b}/snapshot
+	# Each partition is in two files, so only the files of one node lack some.
+	expect_outcome 0 'whole: 3006 items.* 256 of 256 partitions' "$GODWITCTL" snapshot check "$WORK"/{a,b}/snapshot
+	cp "$WORK/a/snapshot" "$WORK/copy"
+	expect_outcome 1 'incomplete.* 17[0-2] of 256 partitions' "$GODWITCTL" snapshot check "$WORK"/{a/snapshot,copy}
 	hold_backup item b
 	node_stop b
 	sleep 2 # a line of progress is due

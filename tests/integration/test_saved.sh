@@ -41,7 +41,7 @@ test_saved_items_outlive_new_disks_and_a_power_cut() {
 	check_sizes b
 }
 
-# Kubernetes waits only for this before it replaces the next pod.
+# Kubernetes waits only for this before it replaces the next pod. With its replicas, the node has two thirds of the items.
 test_a_node_with_a_new_disk_is_ready_only_when_it_has_saved() {
 	form_and_save
 	node_stop b
@@ -49,7 +49,7 @@ test_a_node_with_a_new_disk_is_ready_only_when_it_has_saved() {
 	production_start b
 	wait_until 60 ctl b health --ready >"$WORK/output" 2>&1
 	node_signal b STOP
-	expect_outcome 0 'whole: (9[0-9]{2}|1[01][0-9]{2}) items' "$GODWITCTL" snapshot check "$WORK/b/snapshot"
+	expect_outcome 0 'whole: (1[89]|2[01])[0-9]{2} items.* 17[0-2] of 256 partitions' "$GODWITCTL" snapshot check "$WORK/b/snapshot"
 	node_signal b CONT
 }
 
