@@ -153,10 +153,10 @@ owns() {
 }
 
 # verdict NODE [ARGUMENT...]: what `cluster check` prints, without its notes. Cases choose few partitions, open ports, nodes that
-# are small, slow or without users, and failures on purpose, so the advice on those is left out too.
+# are small, slow or without users on purpose, so the advice on those is left out too.
 verdict() {
 	ctl "$1" cluster check "${@:2}" 2>&1 | grep -vE -e '^(survives|zone|memory) ' -e '^advice.* has outgrown its' \
-		-e '^advice.*( is open|items in clear|has no users|are not known|again and again|are saturated|limit for copies|no copy of any)'
+		-e '^advice.*( is open|items in clear|has no users|are saturated|limit for copies|no copy of any)'
 }
 
 # is_well NODE: whether `cluster check` is content there.

@@ -3,6 +3,8 @@
 # godwitctl playground, run by an ordinary user in a network with loopback alone.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
 USER_WORDS=(setpriv --reuid=nobody --regid=nogroup --clear-groups)
 
 # The programs in a folder with an awkward name, which nobody can read.
@@ -84,7 +86,7 @@ memcached_version() {
 test_its_hints_work_and_nothing_is_left() {
 	prepare
 	start one
-	expect_equal "check" "$(play cluster check)" "all is well"
+	expect_equal "check" "$(verdict a)" "all is well"
 	has_copies 2/2 || fail "copies are missing"
 	expect_match "page" "$(in_net a curl -s -H "Accept: text/html" "$(awk '$1 == "b" { print $2 }' "$(node_log one)")")" '<title>Godwit'
 	expect_match "memcached" "$(memcached_version 127.0.0.3 11211)" '^VERSION'

@@ -131,7 +131,7 @@ cluster_start_again() {
 
 # accepts_loss NODE: whether nothing else is wrong.
 accepts_loss() {
-	[ "$(ctl "$1" cluster check --accept-data-loss)" = "all is well" ]
+	[ "$(verdict "$1" --accept-data-loss)" = "all is well" ]
 }
 
 test_a_cluster_that_is_shut_down_does_not_wait() {

@@ -124,7 +124,7 @@ test_expiry_is_seen_and_an_early_renewal_is_taken() {
 	wait_until 10 has_metric 'files_unusable 1'
 	wait_until 22 shows "$WORK/renewed.pem" 6380
 	has_metric 'files_unusable 0' || fail "the file still counts as unusable"
-	expect_equal "check" "$(ctl a cluster check --strict)" "all is well"
+	expect_equal "check" "$(verdict a --strict)" "all is well"
 	node_stop a/1
 }
 

@@ -70,7 +70,7 @@ test_godwitctl_makes_the_files_and_checks_them() {
 	expect_equal "the new user" "$(REDISCLI_AUTH=$secret tls_cli set app:1 x)" OK
 	expect_equal "the client's certificate" "$(ctl a --cert-file "$WORK/client-ann.pem" keys)" app:1
 	export GODWIT_TOKEN_FILE=$WORK/admin.secret
-	expect_equal "check" "$(ctl a cluster check)" "all is well"
+	expect_equal "check" "$(verdict a)" "all is well"
 	expect_match "ports" "$(ctl a cluster check --wide --strict | grep ^advice)" '^advice +godwit: the UDP data port 127.0.0.1:7700 is open[a-zA-Z,: ]* data.clear to refuse$'
 	sign node -days 5
 	wait_until 10 logged a/1 'uses a file that has changed kind=certificates'
