@@ -103,7 +103,7 @@ redate() (
 )
 
 has_metric() {
-	[[ $(in_net a curl -s http://127.0.0.1:7780/metrics) =~ $1 ]]
+	[[ $(in_net a curl -s -H "Authorization: Bearer $(cat "$WORK/token")" http://127.0.0.1:7780/metrics) =~ $1 ]]
 }
 
 test_expiry_is_seen_and_an_early_renewal_is_taken() {
@@ -112,7 +112,10 @@ test_expiry_is_seen_and_an_early_renewal_is_taken() {
 	redate old -600 -60
 	redate node -600 -60
 	cat "$WORK"/{ca,old}.pem >"$WORK/authorities.pem"
-	tls_node --set tls.client_ca_file="$WORK/authorities.pem"
+	# Client certificates close HTTP without a login, and HTTPS fails with an expired certificate.
+	echo 0123456789abcdef0123456789abcdef >"$WORK/token"
+	export GODWIT_TOKEN_FILE=$WORK/token
+	tls_node --set tls.client_ca_file="$WORK/authorities.pem" --set admin.token_file="$WORK/token"
 	has_metric 'left_seconds.file="tls.certificate_file". -.*left_seconds.file="tls.client_ca_file". -' || fail "no metric tells of the expiry"
 	expect_equal "exit code" "$(code_of ctl a cluster check)" 1
 	expect_match "check" "$(cat "$WORK/output")" 'problem .*node.pem has expired.*problem .*authorities.pem has expired'

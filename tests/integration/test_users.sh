@@ -71,7 +71,7 @@ test_godwitctl_makes_the_files_and_checks_them() {
 	expect_equal "the client's certificate" "$(ctl a --cert-file "$WORK/client-ann.pem" keys)" app:1
 	export GODWIT_TOKEN_FILE=$WORK/admin.secret
 	expect_equal "check" "$(verdict a)" "all is well"
-	expect_match "ports" "$(ctl a cluster check --wide --strict | grep ^advice)" '^advice +godwit: the UDP data port 127.0.0.1:7700 is open[a-zA-Z,: ]* data.clear to refuse$'
+	expect_equal "advice" "$(ctl a cluster check --wide --strict | grep -c ^advice)" 0
 	sign node -days 5
 	wait_until 10 logged a/1 'uses a file that has changed kind=certificates'
 	expect_equal "exit code" "$(code_of ctl a cluster check --strict)" 0
@@ -83,6 +83,9 @@ test_godwitctl_makes_the_files_and_checks_them() {
 	ctl a user remove "$WORK/users" app
 	wait_until 10 logged a/1 'uses a file that has changed kind=users'
 	expect_match "the removed user" "$(REDISCLI_AUTH=$secret tls_cli get app:1)" WRONGPASS
+	node_stop a/1
+	tls_node --set users.file="$WORK/users" --set admin.listen=off --set data.clear=allow
+	expect_match "ports" "$(ctl a cluster check --wide --strict | grep ^advice)" '^advice +godwit: the UDP data port 127.0.0.1:7700 is open[a-zA-Z,: ]* data.clear to refuse$'
 	node_stop a/1
 }
 
