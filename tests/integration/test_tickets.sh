@@ -200,7 +200,7 @@ test_a_capture_of_a_sealed_client_a_move_and_a_failover_shows_no_key_or_value() 
 }
 
 test_the_same_capture_shows_a_client_in_clear() {
-	secure_cluster
+	secure_cluster --set data.clear=allow
 	capture_start a
 	checked_load_start 3000
 	checked_load_end
@@ -222,7 +222,7 @@ await_new_sessions() {
 
 test_a_cluster_comes_to_refuse_and_rotates_key_and_certificate_under_sealed_load() {
 	local old new keys node
-	secure_cluster
+	secure_cluster --set data.clear=allow
 	sealed_load_start 15
 	ctl hub --server "$(data_address a)" set other 1 >/dev/null
 	for node in a b c; do

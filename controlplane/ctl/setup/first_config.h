@@ -10,7 +10,6 @@
 #include "controlplane/config/options.h"
 
 #define FIRST_CONFIG_BUS_PORT 7800u
-#define FIRST_CONFIG_HTTPS_PORT 7781u
 #define FIRST_CONFIG_COPIES 2u
 #define FIRST_CONFIG_HOSTS_MIN 2u
 /* cluster.expect takes no more nodes. */

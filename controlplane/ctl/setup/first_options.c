@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "controlplane/config/option_value.h"
+#include "dataplane/client/client_default.h"
 
 static bool set(struct ctl *ctl, struct options *options, const char *key, const char *text)
 {
@@ -56,7 +57,7 @@ enum ctl_exit first_options_take(struct ctl *ctl, struct first_config *config, i
 
 	options_init(options);
 	options->cluster_listen.port = FIRST_CONFIG_BUS_PORT;
-	options->admin_tls_listen.port = FIRST_CONFIG_HTTPS_PORT;
+	options->admin_tls_listen.port = CLIENT_ADMIN_PORT_OF_INIT;
 	options->cluster_copies = FIRST_CONFIG_COPIES;
 	if ((memory && !set(ctl, options, "storage.memory", memory)) ||
 	    (workers && !set(ctl, options, "data.workers", workers)) ||
