@@ -316,10 +316,11 @@ static void log_refusals(struct secrets_reload *reload)
 {
 	static const char *const messages[CORE_REFUSAL_KINDS] = {
 		[CORE_REFUSAL_CLEAR] = ("refused clients without a login: let them log in as users "
-					"of users.file, or admit them by data.clear: allow, or on "
-					"a node with guests by users.guest_networks"),
+					"of users.file, or give them all rights by "
+					"users.guest_networks, or else by data.clear: allow"),
 		[CORE_REFUSAL_STRANGER] = ("refused hosts for their address: to admit them, list "
-					   "the networks of all clients in data.allow"),
+					   "the networks of all clients in data.allow, which get "
+					   "all rights unless the node has users"),
 		[CORE_REFUSAL_TICKET] = "refused tickets",
 		[CORE_REFUSAL_SLOTS] = ("refused UDP clients that cannot place keys by slots: give "
 					"them a libgodwit that is later than 0.4.0"),

@@ -153,15 +153,15 @@ owns() {
 }
 
 # verdict NODE [ARGUMENT...]: what `cluster check` prints, without its notes. Cases choose few partitions, open ports, nodes that
-# are small, slow or without users on purpose, so the advice on those is left out too.
+# are small, slow or without users on purpose, so the advice on those is left out too. So is that of the last release on its reserve.
 verdict() {
 	ctl "$1" cluster check "${@:2}" 2>&1 | grep -vE -e '^(survives|zone|memory) ' -e '^advice.* has outgrown its' \
-		-e '^advice.*( is open|items in clear|has no users|are saturated|limit for copies|no copy of any)'
+		-e '^advice.*( is open|items in clear|has no users|are saturated|limit for copies|no copy of any|this node reserves)'
 }
 
-# is_well NODE: whether `cluster check` is content there.
+# is_well NODE: whether `cluster check` is content there. A case that fails shows what it said last.
 is_well() {
-	[ "$(verdict "$1")" = "all is well" ]
+	[ "$(verdict "$1" | tee "$WORK/verdict.log")" = "all is well" ]
 }
 
 # accept_loss NODE [REGEX]: waits until that node tells of lost partitions and of nothing else, and accepts the loss.

@@ -131,7 +131,7 @@ test_large_values_and_sealed_clients_at_mtu_1280() {
 	six_network 1280 a b c
 	make_secrets godwit ::1 "$(data_address a)"
 	export GODWIT_TOKEN_FILE=$FILES/admin.secret
-	six_form "${TLS[@]}" --set users.file="$FILES/users"
+	six_form "${TLS[@]}" --set users.file="$FILES/users" --set data.clear=allow
 	expect_match "sizes" "$(item a info)" 'datagrams of 1168 bytes'
 	for node in a b c hub; do
 		in_net $node nstat -asz Ip6FragCreates >"$WORK/$node.fragments"
@@ -161,7 +161,7 @@ test_python_in_clear_and_sealed() {
 	six_network 1500 a
 	make_secrets "$(data_address a)"
 	"$GODWITCTL" user add "$FILES/users" shop write shop: >"$FILES/shop.secret"
-	node_start a --set data.address=data "${TLS[@]}" --set users.file="$FILES/users"
+	node_start a --set data.address=data "${TLS[@]}" --set users.file="$FILES/users" --set data.clear=allow
 	in_net hub env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" "$WORK/named" python3 -B -c '
 import asyncio, godwit, sys
 node, hub, files = sys.argv[1:]

@@ -148,7 +148,9 @@ test_binary_clients_log_in() {
 	net_create a
 	printf 'user:secret\n' >"$WORK/users"
 	chmod 600 "$WORK/users"
-	memcached_node 1 --set tcp.password_file="$WORK/users"
+	export GODWIT_TOKEN_FILE=$WORK/token # The password also closes HTTP, which has the counters.
+	(umask 077 && "$GODWITCTL" cluster key >"$GODWIT_TOKEN_FILE")
+	memcached_node 1 --set tcp.password_file="$WORK/users" --set admin.token_file="$GODWIT_TOKEN_FILE"
 	local python='import bmemcached, sys
 sys.exit(not bmemcached.Client(["127.0.0.1:11211"], *sys.argv[1:], socket_timeout=20).set("a", "b"))'
 	log_in_with ruby "$HERE/memcached_client.rb" 0 127.0.0.1:11211

@@ -225,7 +225,9 @@ static bool admit(const struct admin_router *router, const struct admin_call *ca
 		admin_reply_error(reply, 403,
 				  "a password, a certificate or a private socket guards this node's "
 				  "items, so HTTP needs a login too: set admin.token_file and send "
-				  "that token, or set admin.anonymous to allow");
+				  "that token. admin.anonymous: allow would open the items to all "
+				  "programs of this host. Commands on single items also need the "
+				  "data port, which only users of users.file can log in to");
 		return false;
 	}
 	if (!router->token.size && router->is_loopback && !call->tls &&

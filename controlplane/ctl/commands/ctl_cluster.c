@@ -160,13 +160,15 @@ static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_strict)
 		json_array_foreach(json_value_at(node, "findings"), k, finding)
 		{
 			const char *kind = json_text_at(finding, "kind");
-			const bool prevents_start = strcmp(kind, "secret_file_unusable") == 0;
+			const bool is_notice = strcmp(kind, "secret_file_unusable") == 0;
+			json_t *list = is_notice || json_is_true_at(finding, "is_problem")
+					       ? json_object_get(cluster, "problems")
+					       : advice;
 
-			if (json_is_true_at(finding, "is_problem") || (is_strict && prevents_start))
-				advise(json_object_get(cluster, "problems"), node, kind,
-				       json_text_at(finding, "text"));
-			else
-				advise(advice, node, kind, json_text_at(finding, "text"));
+			advise(list, node, kind, json_text_at(finding, "text"));
+			if (is_notice)
+				json_object_set_new(json_array_get(list, json_array_size(list) - 1),
+						    "notice", json_true());
 		}
 	}
 	check_authorities(ctl, json_value_at(all, "nodes"), json_object_get(cluster, "problems"));

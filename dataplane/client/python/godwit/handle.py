@@ -72,6 +72,8 @@ class Cluster:
         self.handles: set[int] = set()
         self.is_dropped = False
         self.servers = servers if isinstance(servers, str) else ",".join(servers)
+        if "@" in self.servers:  # The text of an error must not have the password of a URL.
+            raise error_of(Status.INVALID_ARGUMENT, "connect to a URL")
         if login:
             check_type(isinstance(login, Login), "login is a godwit.Login", login)
             self.tls = native.load_tls()

@@ -666,6 +666,10 @@ static void a_file_cannot_say_two_things_at_once(void)
 	refused("admin.anonymous: allow\nusers.file: /u\n",
 		"f:1: admin.anonymous: expected auto: with admin.token_file or users.file, HTTP "
 		"always needs a login\n");
+	refused("tls.client_certificates: required\nresp.tls_listen: 6380\n"
+		"tls.certificate_file: /c\ntls.key_file: /k\n",
+		"f:1: tls.client_certificates: expected tls.client_ca_file as well, or no client is "
+		"asked for a certificate; if none is to be, remove this option\n");
 	refused("storage.mode: cache\nstorage.eviction: none\n",
 		"f:2: storage.eviction: with none, this cache would refuse writes when it is full: "
 		"remove this line, or write never if you want that\n");

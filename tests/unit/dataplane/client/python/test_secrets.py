@@ -119,6 +119,12 @@ class Secrets(unittest.TestCase):
                         getattr(client, name)(*arguments)
                     self.assertNotRegex(texts_of(caught.exception), f"{SECRET}|{number}")
 
+    def test_the_password_of_a_url(self):
+        servers = f"redis://app:{SECRET}@127.0.0.1:6379"
+        with self.assertRaisesRegex(godwit.UnavailableError, "Each server is ADDRESS") as caught:
+            godwit.Client(servers)
+        self.assertNotIn(SECRET, texts_of(caught.exception))
+
     def test_warnings(self):
         with warnings.catch_warnings(record=True) as caught:
             warnings.simplefilter("always")
