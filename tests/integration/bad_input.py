@@ -259,6 +259,7 @@ def network_layer(p):
     p.send("fragments", with_field(ping, 20, 2, [1 << b for b in range(16)] + [0x2001, 0x1fff, 0x3fff, 0xffff, 0xc000]))
     p.send("protocols", with_field(ping, 23, 1, range(256)))
     p.send("sources", with_field(ping, 26, 1, range(256)))
+    p.send("sources of a HELLO", with_field(p.hello(), 26, 1, range(256)))
     p.send("own address as source", with_field(ping, 26, 4, [int.from_bytes(socket.inet_aton(NODE), "big"), 0, 2**32 - 1]))
     p.send("destinations", with_field(ping, 33, 1, range(256)))
     p.send("source ports", with_field(ping, 34, 2, (0, 1, 53, 7700, 65535)))
@@ -410,12 +411,12 @@ def jumbo(p):
 
 def every_reason(p):
     """The cases before this one have raised every counter of a drop that a sender alone can raise. forward_bad, _late and _no_peer
-    take another node: see forwarding.py. So does copy_bad. hello_not_allowed takes data.allow: see test_ports.sh.
+    take another node: see forwarding.py. So does copy_bad.
     The seal_ reasons take a key, and ipv6_bad_source a port of IPv6. segment_missing counts no frame: see test_transport_long_datagram.c."""
     quiet = {name[5:] for name, value in p.admin.counters().items() if name.startswith("drop_") and value == 0}
     assert quiet == {"frame_segmented", "frame_oversized", "need_hello_limited", "hello_limited", "session_table_full",
                      "replay_in_progress", "replay_forgotten", "replay_old", "forward_bad", "forward_late", "forward_no_peer",
-                     "forward_no_room", "copy_bad", "hello_not_allowed", "replay_evicted",
+                     "forward_no_room", "copy_bad", "replay_evicted",
                      "mailbox_full", "local_full", "tx_full", "ipv6_bad_source", "seal_forged", "seal_stale", "seal_missing",
                      "seal_no_key", "segment_missing"}, quiet
 

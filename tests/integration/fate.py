@@ -2,6 +2,7 @@
 """What a node must do with any frame: the one counter it raises and the answer it gets. Written from docs/internals/protocol.md, as
 a second opinion on the C code."""
 
+import ipaddress
 import socket
 import struct
 
@@ -10,6 +11,8 @@ import wire
 from wire import HEADER
 
 WINDOW = 1024
+PRIVATE = [ipaddress.ip_network(network) for network in
+           ("10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16", "172.16.0.0/12", "192.168.0.0/16")]
 ANSWER_KINDS = {wire.HELLO: wire.HELLO_REPLY, wire.REQUEST: wire.REPLY, wire.MAP_REQUEST: wire.MAP_REPLY, wire.PING: wire.PONG}
 # Bytes after the header that a kind needs at least.
 BODY_SIZE_MIN = {wire.HELLO: 64, wire.HELLO_REPLY: 64, wire.REQUEST: 0, wire.REPLY: 0, wire.FORWARD: 48,
@@ -178,6 +181,8 @@ class Node:
         if kind == wire.PING:
             return Fate("pings", wire.PONG)
         if kind == wire.HELLO:
+            if not any(ipaddress.ip_address(sender[0]) in network for network in PRIVATE):
+                return drop("hello_not_allowed")
             nonce, challenge = struct.unpack_from(">QQ", payload, HEADER.size)
             known = (*sender, port, nonce, challenge) in self.challenges
             if known and sender not in self.sessions and len(self.sessions) >= self.sessions_max:
