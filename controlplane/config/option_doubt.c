@@ -59,11 +59,9 @@ bool option_is_guard(const struct option *option)
 static const char *doubt_text(const struct option *option, const char *text, enum option_form form,
 			      const char *value)
 {
-	static const char *const empty[] = { "", "null", "~", NULL };
 	bool is_name = !option->words[0].text;
 
-	if (!value[0] && option_is_guard(option) &&
-	    (form == OPTION_FORM_LIST || is_one_of(text, empty)))
+	if (!value[0] && option_is_guard(option) && (!text[0] || form == OPTION_FORM_LIST))
 		return "the value is empty, so the node would lack this guard: name a file, or "
 		       "write none";
 	if (!value[0] || (strcmp(option->key, "node.name") == 0 && strcasecmp(text, "auto") == 0))

@@ -60,8 +60,6 @@ static void a_doubtful_value_is_an_error(void)
 		{ "storage.snapshot: /a\n  memory 2G", "line below" },
 		{ "migration.rate: 100Mb", "not bits" },
 		{ "tcp.password_file:", "would lack this guard" },
-		{ "users.file: null", "would lack this guard" },
-		{ "tls.client_ca_file: ~", "would lack this guard" },
 		{ "users.file: ''", "would lack this guard" },
 		{ "admin.token_file: []", "would lack this guard" },
 		{ "users.guests_networks: 10.0.0.0/8", "did you mean users.guest_networks?" },
@@ -86,7 +84,7 @@ static void clear_values_are_accepted_and_so_is_what_is_printed_of_them(void)
 	char *said =
 		load("users.guest_networks: []\nnode.name: auto\n"
 		     "data.allow: none\ntcp.allow: [10.0.0.0/8, private, 10.1.2.3, 0.0.0.0/0]\n"
-		     "storage.snapshot: ./on\ncluster.key_file: null\ncluster.zone: 'none'\n"
+		     "storage.snapshot: ./on\nadmin.token_file: null\ncluster.zone: 'none'\n"
 		     "cluster.join: []\ncluster.name: !!str 7\nstorage.memory: 1.5gb\n"
 		     "data.sessions: 1.000e+03\ncluster.weight: 007\ncluster.probe_ms: 0.500s\n",
 		     &options, 0);
