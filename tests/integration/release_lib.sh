@@ -51,6 +51,8 @@ exits_with_advice() {
 
 # form_old: a, b and c run 0.2.0, or the commit $RELEASE, with two copies and snapshots, and have 200 items.
 form_old() {
+	# shellcheck disable=SC2034 # for verdict: these releases do not tell their ports
+	local EXPECTED_ADVICE='are not known'
 	use_release "${RELEASE:-8c8ce17f}"
 	# shellcheck disable=SC2034 # for cluster_launch
 	HAS_DISKS=1
@@ -60,7 +62,8 @@ form_old() {
 
 # form_unswitched: the same, but a and b run 0.3.0. They cannot switch to the table beside c.
 form_unswitched() {
-	local node
+	# shellcheck disable=SC2034 # as in form_old
+	local node EXPECTED_ADVICE='are not known'
 	form_old
 	use_release d8efbfc8
 	for node in a b; do
