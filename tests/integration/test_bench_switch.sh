@@ -26,6 +26,7 @@ test_only_server_asks_for_the_keys_of_one_node() {
 }
 
 test_a_move_on_virtio_beside_1000_sealed_sessions_loses_nothing() {
+	use_defaults_of_users # The nodes run on the files of init, which variables would override.
 	switched sealed
 }
 
