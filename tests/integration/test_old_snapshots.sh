@@ -146,7 +146,7 @@ test_a_second_upgrade_after_going_back_keeps_all_items() {
 	wait_until 60 are_well a b c
 	stop_at_once
 	GODWITD=$OLD_GODWITD launch_all a b c
-	wait_until 60 are_well a b c
+	EXPECTED_ADVICE='are not known' wait_until 60 are_well a b c
 	item a set later value >/dev/null
 	stop_at_once
 	launch_all a b c

@@ -116,7 +116,7 @@ test_a_node_that_nobody_can_relieve_says_so() {
 	ctl a cluster leave --cancel
 	expect_equal "exit code of the last one's leave" "$(code_of ctl a cluster leave)" 1
 	expect_equal "exit code of rebalance" "$(code_of ctl a rebalance --dry-run)" 0
-	expect_equal "plan" "$(cat "$WORK/output")" "balanced: nothing to move"
+	expect_equal "plan" "$(ctl a rebalance --dry-run 2>/dev/null)" "balanced: nothing to move"
 }
 
 run_tests

@@ -59,17 +59,17 @@ test_the_tools_read_the_file_of_a_restarted_node() {
 	production_start c
 	await_check 60 a b c
 	expect_all_in_files
-	expect_match "status" "$(ctl a snapshot status)" 'c +idle +[^ ]+ +8[56] .*former partitions at c: 8[56],'
+	expect_match "status" "$(ctl a snapshot status)" 'c +idle +[^ ]+ +17[01] .*former partitions at c: 17[01],'
 }
 
-# A stopped node has handed its partitions over, so its file has only former ones.
+# A stopped node has handed its partitions over, and its file has them as replicas: two thirds of the items.
 test_former_partitions_of_another_cluster_are_set_aside() {
 	local node
 	form_and_save
 	node_stop c
 	mv "$WORK/c/snapshot" "$WORK/earlier"
 	"$GODWITCTL" snapshot export "$WORK/earlier" 2>"$WORK/output" >"$WORK/expected"
-	expect_match "the export" "$(cat "$WORK/output")" 'includes 8[56] former partitions'
+	expect_match "the export" "$(cat "$WORK/output")" '(19|20)[0-9]{2} items exported'
 	for node in a b; do node_kill $node; done
 	rm "$WORK"/{a,b,c}/snapshot*
 	production_start a b c

@@ -65,7 +65,9 @@ client() {
 # is_refused REGEX NUMBER KIND [ARGUMENT...]
 is_refused() {
 	launch "${@:2}"
-	exits_with_advice "a/$2" "$1"
+	node_end "a/$2"
+	[ "$NODE_CODE" != 0 ] || fail "n$2 has exited with code 0"
+	logged "a/$2" "$1" || fail "n$2 does not say why it has exited"
 }
 
 # total COUNTER: its sum over the members.

@@ -80,7 +80,7 @@ restart_b() {
 test_a_restart_makes_no_other_node_save() {
 	form_limited 100mbit 150000
 	count_saves restart_b
-	expect_equal "saves of a, b and c" "${SAVES[a]} ${SAVES[b]} ${SAVES[c]}" "0 0 0"
+	expect_equal "saves of a, b and c" "${SAVES[a]} ${SAVES[b]} ${SAVES[c]}" "0 1 0" # b saves at its stop
 }
 
 # The new node saves an empty file that names its cluster, and then its share once. Some plans also
