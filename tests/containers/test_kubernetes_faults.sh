@@ -45,6 +45,8 @@ test_it_grows_to_five_shrinks_to_three_and_then_fails_over() {
 	expect_no_loss
 	# The check passes once the two are forgotten, two minutes after they went.
 	wait_until 120 slowly is_cluster 3
+	# Replicas can move at that moment, and their new nodes then save them.
+	wait_until 30 slowly in_pod 0 godwitctl cluster check --strict
 	expect_a_clean_record
 }
 

@@ -63,7 +63,7 @@ test_the_image_serves_as_the_guide_says() {
 	expect_no_loss
 	podman logs godwit >"$WORK/said" 2>&1
 	for port in 6379 11211 7700; do
-		expect_match "who may use port $port" "$(grep ":$port is open" "$WORK/said")" 'needs no login.*to every host'
+		expect_match "who may use port $port" "$(grep ":$port is open" "$WORK/said")" 'needs no login.*to every (private )?host in tcp.allow'
 	done
 	stop_container godwit
 }
