@@ -78,7 +78,7 @@ struct shard {
 	bool is_reserve_open;    /* naturally atomic */
 	uint32_t refused_size;   /* bytes of the item that last found no memory */
 	uint64_t full_until_ms;  /* it had to evict shortly before */
-	int64_t asked_bytes;     /* a full backup waits for the eviction of so much */
+	bool is_asked_to_evict;  /* by a backup */
 	struct large_uploads *uploads;
 	struct large_reads *reads;
 	struct large_checks *large_checks;
