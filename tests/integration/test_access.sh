@@ -217,7 +217,7 @@ test_the_log_names_a_stranger_once_with_the_option() {
 	for i in 1 2 3; do
 		expect_equal "ports in round $i" "$(open_ports)" "urmh urm urm -"
 	done
-	wait_until 10 logged a 'warning data: refused hosts .* data.allow .*client=203.0.113.9'
+	wait_until 10 logged a 'warning data: refused hosts .* data.allow.* client=203.0.113.9'
 	wait_until 10 logged a 'warning resp: refused connections from outside tcp.allow.*client=203.0.113.9'
 	node_stop a
 	expect_equal "lines about data.allow" "$(grep -c data.allow "$(node_log a)")" 1
