@@ -32,7 +32,8 @@ static const char *doubt_any_text(const char *text, enum option_form form)
 	size_t size = strlen(text);
 
 	if (form == OPTION_FORM_FOLDED)
-		return "the indented line below would be part of the value: indent that line less, and give it "
+		return "the indented line below would be part of the value: indent that line less, "
+		       "and give it "
 		       "its colon";
 	if (form == OPTION_FORM_LIST)
 		return "expected one text, not a list: write it without brackets or dashes";
@@ -70,7 +71,8 @@ static const char *doubt_text(const struct option *option, const char *text, enu
 		return "this word would be the name: leave the option out for the default, or put "
 		       "the name in quotation marks in the file";
 	if (!is_name && (says_no_text(text) || option_value_is_time(text)))
-		return "this option is no switch and no time, but names a file, a device or a host: "
+		return "this option is no switch and no time, but names a file, a device or a "
+		       "host: "
 		       "write the whole path or name";
 	return doubt_any_text(text, form);
 }

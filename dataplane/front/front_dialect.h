@@ -544,7 +544,8 @@ static inline const struct users *front_users_of(const struct front_host *host)
  * user with the proof none, or NULL.
  */
 enum gate_verdict front_judge(const struct core *core, struct node_address client,
-			      struct node_address server, bool is_tls, const struct user *anonymous);
+			      struct node_address server, bool is_tls,
+			      const struct user *anonymous);
 
 /* Looks the session's user up again after the users have changed. */
 void front_session_find_user(struct front_session *session, const struct users *users);

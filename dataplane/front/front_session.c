@@ -226,8 +226,8 @@ enum gate_verdict front_judge(const struct core *core, struct node_address clien
 	const struct gate_client asking = {
 		.address = client,
 		.is_unix = front_client_is_unix(client),
-		.is_of_cluster =
-			front_client_is_local(client, server) || route_has_host(core->route, &client),
+		.is_of_cluster = front_client_is_local(client, server) ||
+				 route_has_host(core->route, &client),
 	};
 
 	return gate_judge(&core->shared->gate, is_tls ? GATE_PORT_TCP_TLS : GATE_PORT_TCP,

@@ -95,7 +95,7 @@ launch() {
 	options=(node.name="$1" data.address="$data/$prefix" data.port.kind="${shape[port]}" data.workers="${shape[workers]}"
 		storage.memory=32M storage.partitions=16 storage.eviction="${shape[eviction]}"
 		admin.listen="$control:7780" admin.token_file="$WORK/token"
-		memcached.listen="$control:11211" tcp.allow=10.88.0.0/24,10.77.0.0/24 tcp.threads="${shape[threads]}"
+		memcached.listen="$control:11211" tcp.allow="10.88.0.0/24,10.77.0.0/24" tcp.threads="${shape[threads]}"
 		cluster.listen="$control:7800" cluster.key_file="$WORK/key" cluster.copies="${shape[copies]}"
 		cluster.auto_rebalance=off cluster.handover_ms=0 migration.cpu=100)
 	case ${shape[port]} in

@@ -222,12 +222,13 @@ static bool admit(const struct admin_router *router, const struct admin_call *ca
 	}
 	if (!router->token.size && !is_public &&
 	    gate_judge(&router->gate, port, NULL, (struct gate_client){}) != GATE_OPEN) {
-		admin_reply_error(reply, 403,
-				  "a password, a certificate or a private socket guards this node's "
-				  "items, so HTTP needs a login too: set admin.token_file and send "
-				  "that token. admin.anonymous: allow would open the items to all "
-				  "programs of this host. Commands on single items also need the "
-				  "data port, which only users of users.file can log in to");
+		admin_reply_error(
+			reply, 403,
+			"a password, a certificate or a private socket guards this node's "
+			"items, so HTTP needs a login too: set admin.token_file and send "
+			"that token. admin.anonymous: allow would open the items to all "
+			"programs of this host. Commands on single items also need the "
+			"data port, which only users of users.file can log in to");
 		return false;
 	}
 	if (!router->token.size && router->is_loopback && !call->tls &&

@@ -129,8 +129,9 @@ static void judge_front(json_t *findings, const struct security_facts *facts,
 	for (uint32_t i = 0; i < door.listeners->count; i++) {
 		port.address = door.listeners->items[i].endpoint;
 		report_port(findings,
-			    needs_certificate ? port
-					      : open_to_guests(&options->users_guest_networks, port));
+			    needs_certificate
+				    ? port
+				    : open_to_guests(&options->users_guest_networks, port));
 	}
 }
 
@@ -150,9 +151,9 @@ static void judge_data_port(json_t *findings, const struct security_facts *facts
 	if (options->data_clear == GATE_ANONYMOUS_ALLOW)
 		port.remedy = "let its clients log in, and set data.clear to refuse";
 	if (is_open(facts, GATE_PORT_DATA))
-		port.audience = follows_tcp ? "every private host in tcp.allow"
-					    : audience_of(&options->data_allow,
-							  "every host in data.allow");
+		port.audience =
+			follows_tcp ? "every private host in tcp.allow"
+				    : audience_of(&options->data_allow, "every host in data.allow");
 	port = open_to_guests(&options->users_guest_networks, port);
 	/* A client that logs in at this port always encrypts, and any other never does. */
 	port.is_encrypted = !port.audience;
@@ -168,12 +169,13 @@ static void judge_ports(json_t *findings, const struct security_facts *facts)
 	judge_data_port(findings, facts);
 	for (uint32_t i = 0; i < OPTION_FRONT_DOORS; i++)
 		judge_front(findings, facts, options_front_door(options, i));
-	report_port(findings, (struct open_port){ "admin.listen", options->admin_listen,
-						  is_open(facts, GATE_PORT_HTTP) ? EVERY_HOST : NULL,
-						  false, "set users.file" });
 	report_port(findings,
-		    (struct open_port){ "admin.tls_listen", options->admin_tls_listen,
-					is_https_open ? EVERY_HOST : NULL, true, "set users.file" });
+		    (struct open_port){ "admin.listen", options->admin_listen,
+					is_open(facts, GATE_PORT_HTTP) ? EVERY_HOST : NULL, false,
+					"set users.file" });
+	report_port(findings, (struct open_port){ "admin.tls_listen", options->admin_tls_listen,
+						  is_https_open ? EVERY_HOST : NULL, true,
+						  "set users.file" });
 	if (options->cluster_insecure_bus)
 		report_port(findings,
 			    (struct open_port){ "cluster.listen", options->cluster_listen,

@@ -195,7 +195,8 @@ static void write_access(const struct first_config *config, FILE *out)
 	if (has_trust(config))
 		fprintf(out,
 			"tcp:\n"
-			"  # Only these networks may connect. By the line `" USERS_FILE_OPEN_LINE "`\n"
+			"  # Only these networks may connect. By the line `" USERS_FILE_OPEN_LINE
+			"`\n"
 			"  # in the file of the users, they need no login.\n"
 			"  allow: \"%s\"\n",
 			options_value_text(&config->options, "tcp.allow", text));

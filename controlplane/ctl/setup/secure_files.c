@@ -552,11 +552,12 @@ enum ctl_exit secure_files_init_cluster(struct ctl *ctl, const struct first_conf
 			path);
 	join(path, config->folder, "/", "users");
 	if (is_open && !has_trust && !has_guests)
-		return command_fail(ctl, CTL_NO,
-				    "nothing was changed, because %s admits clients without a login: "
-				    "remove its line with the proof none, or name their network by "
-				    "--guests or --trust",
-				    path);
+		return command_fail(
+			ctl, CTL_NO,
+			"nothing was changed, because %s admits clients without a login: "
+			"remove its line with the proof none, or name their network by "
+			"--guests or --trust",
+			path);
 	for (uint32_t i = 0; i < config->host_count; i++)
 		hosts[i] = config->hosts[i];
 	code = secure_files_init(ctl, config->folder, hosts, config->host_count);

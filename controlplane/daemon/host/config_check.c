@@ -166,10 +166,10 @@ static uint32_t check_users(const struct check *check)
 							    error, sizeof(error)),
 				       "tcp.password_file", error);
 	if (users && file[0] && can_be_read_twice(file))
-		mistakes += judge_file(check,
-				       users_file_read(users, file, SECRET_FILE_START_MS,
-						       error, sizeof(error)),
-				       "users.file", error);
+		mistakes += judge_file(
+			check,
+			users_file_read(users, file, SECRET_FILE_START_MS, error, sizeof(error)),
+			"users.file", error);
 	users_destroy(users);
 	return mistakes;
 }

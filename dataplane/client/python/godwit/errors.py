@@ -58,7 +58,8 @@ _ERRORS: dict[int, tuple[type[GodwitError], str]] = {
     Status.UNKNOWN: (OutcomeUnknownError, "It may have been executed: read the key before you repeat it"),
     Status.TIMEOUT: (UnavailableError, "Try again, or give the client a longer time-out"),
     Status.NO_SERVER: (UnavailableError, "Nothing was sent. Check the address, that godwitd runs there, that its UDP ports can be "
-                                         "reached from here, that its data.allow admits this host, and that all given servers are of one cluster"),
+                                         "reached from here, that its data.allow admits this host, "
+                                         "and that all given servers are of one cluster"),
     Status.INVALID_ARGUMENT: (UnavailableError, "Each server is ADDRESS, ADDRESS:PORT or [IPV6]:PORT, not link-local, "
                                                 "and a name needs an address"),
     Status.BUSY: (UnavailableError, "Wait for some of them first"),

@@ -80,8 +80,7 @@ static void says_what_is_wrong(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "line 1: the line has a CR without an LF"));
 	CU_ASSERT_FALSE(read_text("", error));
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "expected a line NAME:PASSWORD"));
-	CU_ASSERT_NOT_EQUAL(
-		memcached_users_read(users, "/nonexistent", 1000, error, 512), 0);
+	CU_ASSERT_NOT_EQUAL(memcached_users_read(users, "/nonexistent", 1000, error, 512), 0);
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "cannot read /nonexistent"));
 }
 

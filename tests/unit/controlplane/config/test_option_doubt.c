@@ -64,7 +64,8 @@ static void a_doubtful_value_is_an_error(void)
 		{ "admin.token_file: []", "would lack this guard" },
 		{ "users.guests_networks: 10.0.0.0/8", "did you mean users.guest_networks?" },
 		{ "users.guests: on", "first add the line `all write none *`" },
-		{ "users:\n  guests_comment: ignored", ":2: users.guests_comment: unknown key; remove it" },
+		{ "users:\n  guests_comment: ignored",
+		  ":2: users.guests_comment: unknown key; remove it" },
 	};
 	struct options options;
 

@@ -30,9 +30,9 @@ static enum gate_verdict by_udp(const struct gate *gate, const char *client)
 static void only_private_addresses_are_served_by_default(void)
 {
 	static const char *const near[] = {
-		"127.0.0.9",   "10.0.0.0",   "10.255.255.255",  "172.16.0.0",  "172.31.255.255",
-		"192.168.0.1", "100.64.0.0", "100.127.255.255", "169.254.1.2", "::1",
-		"fc00::",      "fdff::1",
+		"127.0.0.9",      "10.0.0.0",    "10.255.255.255", "172.16.0.0",
+		"172.31.255.255", "192.168.0.1", "100.64.0.0",     "100.127.255.255",
+		"169.254.1.2",    "::1",         "fc00::",         "fdff::1",
 	};
 	static const char *const far[] = {
 		"9.255.255.255", "11.0.0.0",       "172.15.255.255", "172.32.0.0",
@@ -52,7 +52,8 @@ static void only_private_addresses_are_served_by_default(void)
 
 static void a_guard_of_the_tcp_ports_closes_the_others(void)
 {
-	const struct gate guarded[] = { { .has_passwords = true }, { .has_transport_guard = true } };
+	const struct gate guarded[] = { { .has_passwords = true },
+					{ .has_transport_guard = true } };
 
 	for (size_t i = 0; i < sizeof(guarded) / sizeof(guarded[0]); i++) {
 		struct gate gate = guarded[i];

@@ -196,8 +196,8 @@ static void only_the_guests_networks_need_no_login(void)
 {
 	struct story *story = begin(1, 1);
 
-	network_list_add(&story->host.core->shared->gate.guests,
-			 node_address_ipv4(0x0a000100, 0), 24);
+	network_list_add(&story->host.core->shared->gate.guests, node_address_ipv4(0x0a000100, 0),
+			 24);
 	story->front.client = node_address_ipv4(0x0a000109, 40000);
 	use_users_file(story, "ann write" SECRET "a");
 	check(story, "SET k 1\nAUTH ann wrong\nGET k\n", "+OK -WRONGPASS ~$1 1 ");

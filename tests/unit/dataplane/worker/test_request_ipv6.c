@@ -127,7 +127,8 @@ static void a_challenge_proves_one_address(void)
 	uint64_t challenge = 0, stolen;
 
 	begin();
-	network_list_add(&node.shared->gate.data_allow.networks, node_address_of_ip(client_ip, 0), 64);
+	network_list_add(&node.shared->gate.data_allow.networks, node_address_of_ip(client_ip, 0),
+			 64);
 	CU_ASSERT_EQUAL(greet(far_twin_ip, &challenge), 0);
 	CU_ASSERT_EQUAL(greet(twin_ip, &challenge), WIRE_HELLO_CHALLENGE);
 	stolen = challenge;

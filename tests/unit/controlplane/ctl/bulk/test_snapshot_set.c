@@ -121,7 +121,8 @@ static void expect(const char *const *words, enum ctl_exit code, const char *out
 #define LINE(key, value) "{\"key\":\"" key "\",\"value\":\"" value "\"}\n"
 #define REPORT(state, items, partitions, former, members)                                          \
 	"{\"state\": \"" state "\", \"items\": " #items ", \"partitions\": " #partitions           \
-	", \"cluster_partitions\": 2, \"former_partitions\": " #former ", \"members\": [" members "]}\n"
+	", \"cluster_partitions\": 2, \"former_partitions\": " #former ", \"members\": [" members  \
+	"]}\n"
 /* These files name no member. */
 #define NAMELESS "\"\""
 
