@@ -242,13 +242,23 @@ static void list_servers(char text[FRONT_SERVERS_SIZE], const struct option_endp
 					 servers->hosts[i].port);
 }
 
+static void set_orders(enum front_order orders[FRONT_VARIANTS], uint32_t option)
+{
+	for (uint32_t i = 0; i < FRONT_VARIANTS; i++)
+		orders[i] = option == OPTION_ORDER_KEY ? FRONT_ORDER_KEY : FRONT_ORDER_CONNECTION;
+	/* A cluster client sends each hash slot to its owner, so it cannot order different slots. */
+	if (option == OPTION_ORDER_AUTO || option == OPTION_ORDER_MEMCACHED_KEY)
+		orders[DIALECT_RESP_CLUSTER] = FRONT_ORDER_SLOT;
+	if (option == OPTION_ORDER_MEMCACHED_KEY)
+		orders[DIALECT_MEMCACHED] = FRONT_ORDER_KEY;
+}
+
 static void make_settings(struct front_settings *settings, const struct options *options)
 {
 	settings->forbids_flush = !options->tcp_flush_all;
 	settings->uses_ring = options->tcp_io_uring;
 	settings->forbids_listing = !options->tcp_list_keys;
-	settings->orders_connection[DIALECT_MEMCACHED] = options->tcp_order != OPTION_ORDER_KEY;
-	settings->orders_connection[DIALECT_RESP] = options->tcp_order == OPTION_ORDER_CONNECTION;
+	set_orders(settings->orders, options->tcp_order);
 	settings->evicts = options_evict(options);
 	settings->has_tls = options_front_has_tls(options);
 	settings->backlog = BACKLOG;
@@ -291,9 +301,8 @@ static void make_options(struct dataplane_front_options *made, const struct opti
 		.lets_others_script = options->resp_scripts == OPTION_PERMISSION_ON,
 		.marks_exec_errors = options->resp_marks_exec_errors,
 		.marks_missing_types = options->resp_marks_missing_types,
-		.allows_several_keys = options->resp_several_keys == OPTION_PERMISSION_AUTO
-					       ? options->storage_mode == OPTION_MODE_CACHE
-					       : options->resp_several_keys == OPTION_PERMISSION_ON,
+		.allows_several_keys = options->resp_several_keys == OPTION_PERMISSION_ON,
+		.allows_batches = options->resp_several_keys == OPTION_PERMISSION_AUTO,
 	};
 }
 

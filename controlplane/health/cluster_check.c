@@ -484,7 +484,6 @@ uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *p
 	cluster_advise_rates(&findings);
 	cluster_advise_sealing(&findings);
 	cluster_advise_clocks(&findings);
-	cluster_advise_transactions(&findings);
 	cluster_check_limits(&findings);
 	return findings.count;
 }

@@ -220,11 +220,6 @@ static const struct finding_kind {
 	  "The cluster starts from old snapshots without a table, and serves nothing yet.",
 	  "Start all members. If one is off for good, `godwitctl cluster remove NODE --is-off` "
 	  "gives it and its data up." },
-	{ "tag_transactions", "advice",
-	  "In the last hour, a transaction or `MSET` has written several keys of one hash tag in "
-	  "a store. That is atomic only for each key. `resp_tag_transactions` counts them.",
-	  "Keep what must change together in one key, such as a hash. `resp.several_keys: off` "
-	  "refuses all transactions on several keys." },
 	{ "unsaved", "notice",
 	  "Partitions or replicas have come to a member, and its snapshot does not have them yet.",
 	  "Wait. The member saves by itself, or at once with `godwitctl snapshot save`." },

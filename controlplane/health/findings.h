@@ -37,9 +37,6 @@ void cluster_check_troubles(struct findings *findings);
 /* Advises about pools and queues that members have found full lately, and commands that they keep refusing. */
 void cluster_check_limits(struct findings *findings);
 
-/* Advises if clients seem to expect that a transaction on one hash tag is atomic. */
-void cluster_advise_transactions(struct findings *findings);
-
 /* Reports members whose cluster.probe_ms, cluster.auto_rebalance or storage.mode differs from this node's. */
 void cluster_check_settings(struct findings *findings);
 

@@ -68,7 +68,8 @@ const char *refusal_advice(const struct node_refusal *refusal)
 	if (is_among(refusal, " eval evalsha script "))
 		return "let them log in by users.file, or set resp.scripts: on";
 	if (is_among(refusal, " exec mset rename "))
-		return "set resp.several_keys: on, if it need not be atomic";
+		return "keep the data in one key, or set resp.several_keys: on if it need not be "
+		       "atomic";
 	return is_among(refusal, " flush_all flushall flushdb ") ? "set tcp.flush_all: on"
 								 : "set tcp.list_keys: on";
 }

@@ -251,12 +251,21 @@ struct front_limits {
  */
 #define FRONT_SETTLED_SIZE (512u << 10)
 
+/* Says which commands of a connection take effect in their order. Neighbouring reads may always
+ * pass each other.
+ */
+enum front_order : uint8_t {
+	FRONT_ORDER_KEY,
+	/* Commands keep their order if their keys have the same hash slot. */
+	FRONT_ORDER_SLOT,
+	FRONT_ORDER_CONNECTION,
+};
+
 #define FRONT_SERVERS_SIZE 4224u
 struct front_settings {
 	bool forbids_flush;
 	bool forbids_listing;
-	/* The dialect orders all commands of a connection, and not only those on the same key. */
-	bool orders_connection[FRONT_DIALECTS];
+	enum front_order orders[FRONT_VARIANTS];
 	bool evicts;
 	bool has_tls;
 	/* Sockets are read and written in batches, by io_uring. */

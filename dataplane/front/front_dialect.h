@@ -89,13 +89,15 @@ enum front_use {
 	/* The slot is in no key queue. */
 	FRONT_USE_NONE,
 	FRONT_USE_READ,
+	/* The dialect's begin() runs the slot's command, which only reads. */
+	FRONT_USE_QUEUED_READ,
 	FRONT_USE_WRITE,
-	/* The slot writes a further key of the previous slot's command. This occurs only if all
-	 * keys of a connection share one key queue.
+	/* The slot writes a further key of the previous slot's command. This occurs only if several
+	 * keys share a key queue.
 	 */
 	FRONT_USE_WRITE_MORE,
-	/* The dialect's begin() runs the slot's command, and the dialect itself orders neighbouring
-	 * slots of this kind.
+	/* The dialect's begin() runs the slot's command, which may write, or reads behind such a
+	 * slot of its key. The dialect itself orders the queued slots of one key.
 	 */
 	FRONT_USE_QUEUED,
 };
@@ -200,6 +202,10 @@ struct front_dialect {
 	 * queue allow that. It may be NULL if the dialect never queues behind another slot.
 	 */
 	void (*begin)(struct front_slot *slot);
+	/* Whether two slots from front_slot_queue() with equal hashes have the same key. It is NULL
+	 * if begin() is.
+	 */
+	bool (*is_same_key)(const struct front_slot *a, const struct front_slot *b);
 	/* Adds the replies that are ready to 'output', in their order. */
 	enum front_awaits (*send)(struct front_session *session, struct front_output *output);
 	/* Adds the ready replies of a client that does not read to 'output', up to the first large
@@ -325,7 +331,7 @@ struct front_host {
 	uint64_t added_size;
 
 	/* This filter has a bit set for each key that 'reader' reads. That is the last session which
-	 * began to fill its only key queue. One filter for each session would cost too much memory.
+	 * began to read without older slots. One filter for each session would cost too much memory.
 	 */
 	uint32_t read_keys[16];
 	const struct front_session *reader;
@@ -385,10 +391,8 @@ struct front_session {
 	struct node_address client;
 	/* The client has connected to this address. */
 	struct node_address server;
-	/* These bits of a key's hash choose its key queue. The mask is 0 if all commands of the
-	 * connection must run in order, and otherwise all ones.
-	 */
-	uint32_t key_queue_mask;
+	/* The commands that keep their order share a key queue. */
+	enum front_order order;
 	/* 'user' was looked up in the set of users that has this serial number. 0 forces a new
 	 * lookup.
 	 */
@@ -652,7 +656,8 @@ enum front_asked {
 	/* No datagram is free, or too many operations wait. The dialect tries again later. */
 	FRONT_NOT_NOW,
 	/* The dialect should use front_slot_queue(), because waiting would cost a round trip: the
-	 * key's previous slot is queued too, or reads and writes of the key alternate.
+	 * key's previous slot is queued too, reads and writes of the key alternate, or the slot
+	 * reads behind a queued read that waits.
 	 */
 	FRONT_TO_QUEUE,
 };
@@ -668,9 +673,10 @@ enum front_asked front_slot_ask(struct front_session *session, const struct wire
 bool front_slot_is_key_queue_empty(const struct front_session *session, const uint8_t *key,
 				   uint32_t key_size);
 /* Puts the session's last slot into the key queue of a key. The dialect's begin() gets it when its
- * turn has come, perhaps at once.
+ * turn has come, perhaps at once. 'use' is FRONT_USE_QUEUED or FRONT_USE_QUEUED_READ.
  */
-void front_slot_queue(struct front_session *session, const uint8_t *key, uint32_t key_size);
+void front_slot_queue(struct front_session *session, const uint8_t *key, uint32_t key_size,
+		      enum front_use use);
 
 /* Removes the slot from its key queue, and starts the younger slots that waited for it. */
 void front_slot_leave_key_queue(struct front_slot *slot);

@@ -135,8 +135,7 @@ void front_session_init(struct front_session *session, struct front_host *host,
 	session->counters = &host->counters[dialect->index];
 	session->need = 1;
 	session->busy_until_us = (uint32_t)(host->core->now_ms * 1000);
-	session->key_queue_mask =
-		host->node->settings.orders_connection[dialect->index] ? 0 : UINT32_MAX;
+	session->order = host->node->settings.orders[dialect->variant];
 	dialect->open(session);
 }
 

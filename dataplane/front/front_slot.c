@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Keeps a session's commands in order, by putting their reply slots into key queues. A command
- * takes effect only after the conflicting older ones of its queue. Keys are compared by 32 bits of
- * their hash, so a collision only causes a needless wait.
+ * takes effect only after the conflicting older ones of its queue. The session's enum front_order
+ * says which keys share a queue. Keys are compared by 32 bits of their hash wherever a collision
+ * only causes a needless wait.
+ *
+ * The slots of a queue that have started are always of one kind: reads, the writes of one command,
+ * the requests of one datagram, or the queued slots of one key. So a slot can usually tell from its
+ * predecessor alone whether it may start.
  *
  * It runs on the thread that serves the connection.
  */
@@ -14,12 +19,15 @@
  */
 static inline struct front_slot **find_key_queue(const struct front_session *session, uint32_t hash)
 {
-	uint64_t mixed = ((uintptr_t)session + (hash & session->key_queue_mask)) *
-			 UINT64_C(0x9e3779b97f4a7c15);
+	static const uint32_t masks[] = { [FRONT_ORDER_KEY] = UINT32_MAX,
+					  [FRONT_ORDER_SLOT] = WIRE_SLOT_COUNT - 1,
+					  [FRONT_ORDER_CONNECTION] = 0 };
+	const uint32_t mask = masks[session->order];
+	uint64_t mixed = ((uintptr_t)session + (hash & mask)) * UINT64_C(0x9e3779b97f4a7c15);
 	struct front_slot **link = &session->host->key_queues[mixed >> (64 - FRONT_KEY_QUEUE_BITS)];
 
-	while (*link && ((((*link)->hash ^ hash) & session->key_queue_mask) != 0 ||
-			 (*link)->request.caller != session))
+	while (*link &&
+	       ((((*link)->hash ^ hash) & mask) != 0 || (*link)->request.caller != session))
 		link = &(*link)->next_key_queue;
 	return link;
 }
@@ -30,18 +38,45 @@ static inline bool is_following(const struct front_slot *slot)
 	return (slot->request.marks & PROXY_MARK_FOLLOWS) && slot->older;
 }
 
-/* Whether a slot may start without waiting for 'older', the previous one in its key queue. */
-static inline bool may_go(const struct front_slot *older, uint8_t use, uint32_t hash)
+static inline bool is_read(uint8_t use)
+{
+	return use == FRONT_USE_READ || use == FRONT_USE_QUEUED_READ;
+}
+
+static inline bool is_queued(uint8_t use)
+{
+	return use == FRONT_USE_QUEUED || use == FRONT_USE_QUEUED_READ;
+}
+
+/* Whether a slot may start beside 'older', the previous one in its key queue, because their order
+ * does not matter.
+ */
+static inline bool may_go(const struct front_slot *older, uint8_t use)
 {
 	if (likely(!older))
 		return true;
-	if (older->is_waiting || use == FRONT_USE_WRITE)
+	if (older->is_waiting || is_following(older))
 		return false;
-	if (use == FRONT_USE_QUEUED)
-		return older->use == use && older->hash == hash;
-	return (older->use == use ||
-		(use == FRONT_USE_WRITE_MORE && older->use == FRONT_USE_WRITE)) &&
-	       !is_following(older);
+	if (use == FRONT_USE_WRITE_MORE)
+		return older->use == use || older->use == FRONT_USE_WRITE;
+	return is_read(use) && is_read(older->use);
+}
+
+/* Whether a queued slot may start because all older ones are queued for its key, and have started.
+ * The dialect then keeps their order.
+ */
+static bool may_join(const struct front_slot *slot)
+{
+	const struct front_session *session = slot->request.caller;
+
+	for (const struct front_slot *older = slot->older; older; older = older->older) {
+		if (older->is_waiting || !is_queued(older->use) || older->hash != slot->hash ||
+		    !session->dialect->is_same_key(older, slot))
+			return false;
+		if (older->use == FRONT_USE_QUEUED)
+			break;
+	}
+	return true;
 }
 
 /* Returns the youngest slot of the same key, from 'older' back, or NULL. */
@@ -59,9 +94,9 @@ static const struct front_slot *note_read(struct front_session *session,
 	struct front_host *host = session->host;
 	const uint32_t bit = core_hash_bucket(hash, 8 * sizeof(host->read_keys));
 
-	if (session->key_queue_mask != 0)
+	if (session->order == FRONT_ORDER_KEY)
 		return older;
-	if (!older) {
+	if (session->order == FRONT_ORDER_CONNECTION ? !older : session->first == session->last) {
 		memset(host->read_keys, 0, sizeof(host->read_keys));
 		host->reader = session;
 	}
@@ -71,12 +106,22 @@ static const struct front_slot *note_read(struct front_session *session,
 	return NULL;
 }
 
-/* Whether this read may still be repeated at its key's worker. It would then see a newer value than
- * a later read of its key, so that one must follow it in its datagram, or wait. Accepts NULL.
+/* Whether a new read of the kind 'use' could pass 'read', an older one of its key, and so see an older
+ * value than that. It must then follow 'read' in its datagram, or wait. A request may still be
+ * repeated at its key's worker, and a queued read begins later than a request. Accepts NULL.
  */
-static inline bool may_be_passed(const struct front_slot *read)
+static inline bool may_be_passed(const struct front_slot *read, uint8_t use)
 {
-	return read && (read->request.marks & PROXY_MARK_ANY_WORKER);
+	return read && (read->use != use ||
+			(use == FRONT_USE_READ && (read->request.marks & PROXY_MARK_ANY_WORKER)));
+}
+
+/* Whether the slot, which is in its key queue, may start beside the older ones. */
+static bool may_start(const struct front_slot *slot)
+{
+	return may_go(slot->older, slot->use) &&
+	       !(slot->repeats_key &&
+		 may_be_passed(find_same_key(slot->older, slot->hash), slot->use));
 }
 
 /* Adds the slot's request to the unsent datagram that has all older requests of its key queue.
@@ -88,7 +133,7 @@ static bool follow(const struct front_slot *older, struct front_slot *slot, uint
 	const struct front_session *session = slot->request.caller;
 
 	for (const struct front_slot *other = older; other; other = other->older) {
-		if (other->is_waiting || other->is_large || other->use == FRONT_USE_QUEUED ||
+		if (other->is_waiting || other->is_large || is_queued(other->use) ||
 		    other->request.datagram != older->request.datagram ||
 		    other->use == FRONT_USE_WRITE_MORE)
 			return false;
@@ -136,6 +181,14 @@ static enum front_asked take_back(struct front_session *session, enum front_aske
 	return result;
 }
 
+/* Whether an operation that cannot start yet would cost a round trip less as a queued slot. */
+static bool gains_by_queueing(const struct front_slot *older, uint8_t use, uint32_t hash)
+{
+	if (older->hash == hash)
+		return is_queued(older->use) || (older->is_waiting && older->use != use);
+	return use == FRONT_USE_READ && older->use == FRONT_USE_QUEUED_READ && older->is_waiting;
+}
+
 enum front_asked front_slot_ask(struct front_session *session, const struct wire_request_op *op,
 				uint32_t permits)
 {
@@ -146,12 +199,13 @@ enum front_asked front_slot_ask(struct front_session *session, const struct wire
 	struct front_slot **link = find_key_queue(session, hash);
 	const struct front_slot *older = *link;
 	const bool is_copied_read = use == FRONT_USE_READ && host->core->route->keeps_copies;
-	const struct front_slot *same_key = is_copied_read ? note_read(session, older, hash) : NULL;
+	const struct front_slot *same_key =
+		use == FRONT_USE_READ ? note_read(session, older, hash) : NULL;
 
 	if (older && (permits & FRONT_SAME_COMMAND) && use == FRONT_USE_WRITE &&
-	    session->key_queue_mask == 0)
+	    session->order != FRONT_ORDER_KEY)
 		use = FRONT_USE_WRITE_MORE;
-	if (!older || (may_go(older, use, hash) && !may_be_passed(same_key))) {
+	if (!older || (may_go(older, use) && !may_be_passed(same_key, use))) {
 		/* If an older read is on its way to the key's worker, this one takes the same way. */
 		if (unlikely(is_copied_read && !same_key
 				     ? !proxy_ask_any_worker(host->proxy, hash, &slot->request, op)
@@ -160,8 +214,7 @@ enum front_asked front_slot_ask(struct front_session *session, const struct wire
 		session->open_count++;
 	} else if (follow(older, slot, hash, op)) {
 		session->open_count++;
-	} else if ((permits & FRONT_MAY_QUEUE) && older->hash == hash &&
-		   (older->use == FRONT_USE_QUEUED || (older->is_waiting && older->use != use))) {
+	} else if ((permits & FRONT_MAY_QUEUE) && gains_by_queueing(older, use, hash)) {
 		return take_back(session, FRONT_TO_QUEUE);
 	} else {
 		if (session->waiting_count + host->waiting_count >= FRONT_WAITING_MAX ||
@@ -180,31 +233,44 @@ bool front_slot_is_key_queue_empty(const struct front_session *session, const ui
 	return !*find_key_queue(session, core_key_hash(session->host->core->shared, key, key_size));
 }
 
-void front_slot_queue(struct front_session *session, const uint8_t *key, uint32_t key_size)
+/* Lets a queued slot start if the older ones allow that, and returns whether they do. */
+static bool start_queued(struct front_session *session, struct front_slot *slot)
+{
+	if (!may_start(slot)) {
+		if (!may_join(slot))
+			return false;
+		/* The slot may have joined a write, so no read of another key may start beside it. */
+		slot->use = FRONT_USE_QUEUED;
+	}
+	slot->is_waiting = false;
+	if (session->dialect->begin)
+		session->dialect->begin(slot);
+	return true;
+}
+
+void front_slot_queue(struct front_session *session, const uint8_t *key, uint32_t key_size,
+		      enum front_use use)
 {
 	struct front_slot *slot = session->last;
-	uint32_t hash = core_key_hash(session->host->core->shared, key, key_size);
+	const uint32_t hash = core_key_hash(session->host->core->shared, key, key_size);
+	struct front_slot **link = find_key_queue(session, hash);
 
-	join_key_queue(find_key_queue(session, hash), slot, hash, FRONT_USE_QUEUED);
-	slot->is_waiting = !may_go(slot->older, slot->use, hash);
-	if (!slot->is_waiting && session->dialect->begin)
-		session->dialect->begin(slot);
+	assert(is_queued(use));
+	slot->repeats_key = is_read(use) && note_read(session, *link, hash);
+	join_key_queue(link, slot, hash, use);
+	slot->is_waiting = true;
+	start_queued(session, slot);
 }
 
 static __rte_noinline void let_go(struct front_session *session, struct front_slot *slot)
 {
 	for (; slot && slot->is_waiting; slot = slot->younger) {
-		const bool goes = may_go(slot->older, slot->use, slot->hash);
-
-		if (slot->use == FRONT_USE_QUEUED) {
-			if (!goes)
+		if (is_queued(slot->use)) {
+			if (!start_queued(session, slot))
 				return;
-			slot->is_waiting = false;
-			session->dialect->begin(slot);
 			continue;
 		}
-		if (goes &&
-		    !(slot->repeats_key && may_be_passed(find_same_key(slot->older, slot->hash))))
+		if (may_start(slot))
 			proxy_ask_kept(session->host->proxy, &slot->request);
 		else if (!follow(slot->older, slot, slot->hash, NULL))
 			return;

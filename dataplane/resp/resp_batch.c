@@ -9,13 +9,13 @@
 
 #include <stdlib.h>
 
+#include "dataplane/resp/resp_atomicity.h"
 #include "dataplane/resp/resp_local.h"
 #include "dataplane/resp/resp_rename.h"
 #include "dataplane/resp/resp_script.h"
 #include "dataplane/resp/resp_share.h"
 #include "dataplane/resp/resp_task.h"
 #include "dataplane/resp/resp_unlock.h"
-#include "dataplane/wire/wire_slot.h"
 
 /* ---- splitting ---- */
 
@@ -64,54 +64,13 @@ static int compare_tasks(const void *left, const void *right)
 	return order != 0 ? order : (a > b) - (a < b);
 }
 
-static int compare_tags(const void *left, const void *right)
-{
-	const struct resp_word a = (*(struct resp_task *const *)left)->key,
-			       b = (*(struct resp_task *const *)right)->key;
-	size_t a_size = a.size, b_size = b.size;
-	const uint8_t *a_tag = wire_slot_tag(a.at, &a_size), *b_tag = wire_slot_tag(b.at, &b_size);
-
-	return resp_word_compare((struct resp_word){ a_tag, (uint32_t)a_size },
-				 (struct resp_word){ b_tag, (uint32_t)b_size });
-}
-
-/* Returns whether the tasks, which are sorted by key, may write two keys with one hash tag. It
- * overwrites the array.
+/* Links the tasks of each key in their order, so that they run on one working copy. Fills 'sorted'
+ * with the tasks that have a key, and returns their number.
  */
-static bool writes_tag_twice(struct resp_task **tasks, uint32_t count)
+static uint32_t link_tasks(struct resp_batch *batch, struct resp_task **sorted)
 {
-	bool has_tag = false, is_listed = false;
-	uint32_t key_count = 0;
-
-	for (uint32_t i = 0; i < count; i++) {
-		is_listed &= tasks[i]->follows;
-		if (is_listed || resp_action_is_read(&tasks[i]->action))
-			continue;
-		has_tag |= memchr(tasks[i]->key.at, '{', tasks[i]->key.size) != NULL;
-		tasks[key_count++] = tasks[i];
-		is_listed = true;
-	}
-	if (!has_tag)
-		return false;
-	qsort(tasks, key_count, sizeof(struct resp_task *), compare_tags);
-	for (uint32_t i = 1; i < key_count; i++) {
-		if (compare_tags(&tasks[i - 1], &tasks[i]) == 0)
-			return true;
-	}
-	return false;
-}
-
-/* Links the tasks of each key in their order, so that they run on one working copy. Returns false
- * if there is no memory.
- */
-static bool link_tasks(struct front_host *host, struct resp_batch *batch)
-{
-	struct resp_task **sorted =
-		front_block_resize(host, NULL, batch->count * sizeof(struct resp_task *));
 	uint32_t count = 0;
 
-	if (!sorted)
-		return false;
 	for (uint32_t i = 0; i < batch->count; i++) {
 		if (batch->tasks[i].key.at)
 			sorted[count++] = &batch->tasks[i];
@@ -124,10 +83,7 @@ static bool link_tasks(struct front_host *host, struct resp_batch *batch)
 		else
 			batch->has_several_keys = true;
 	}
-	batch->splits_tag = batch->has_several_keys && !front_route(host)->is_cache &&
-			    writes_tag_twice(sorted, count);
-	front_block_free(host, sorted);
-	return true;
+	return count;
 }
 
 /* Appends a task that checks the watched key, even if the transaction names no key. Its reply is
@@ -149,38 +105,26 @@ static bool add_watch(struct resp_batch *batch)
 	return resp_word_compare(resp_key_stored(batch->database, check->key, room), stored) == 0;
 }
 
-struct resp_reply resp_batch_check_second_key(const struct front_host *host, bool is_watching)
-{
-	if (is_watching)
-		return resp_refusal(
-			FRONT_REFUSAL_MISSING,
-			"CROSSSLOT after WATCH, a transaction may use only the watched key");
-	if (!resp_host_of(host)->node->settings.allows_several_keys)
-		return resp_refusal(FRONT_REFUSAL_FORBIDDEN,
-				    "CROSSSLOT Godwit cannot use several keys atomically: set "
-				    "resp.several_keys: on to run MSET and MULTI key by key");
-	return resp_nothing();
-}
-
 /* Decides in which order the batch's keys run. Returns an error if it may not use them. */
 static struct resp_reply plan_keys(struct resp_session *session)
 {
 	struct front_host *host = session->front.host;
 	struct resp_batch *batch = session->batch;
 	bool has_other_key = batch->watched_size > 0 && !add_watch(batch);
-	struct resp_reply error;
+	struct resp_task **sorted =
+		front_block_resize(host, NULL, batch->count * sizeof(struct resp_task *));
+	struct resp_reply error = resp_nothing();
+	uint32_t count;
 
-	if (!link_tasks(host, batch))
+	if (!sorted)
 		return resp_no_memory();
-	if (!has_other_key && !batch->has_several_keys)
-		return resp_nothing();
-	error = resp_batch_check_second_key(host, batch->is_watching);
-	if (error.kind != RESP_NOTHING)
-		return error;
-	front_count_add(session->front.counters, RESP_COUNT_TAG_TRANSACTIONS, batch->splits_tag);
-	if (batch->is_transaction)
+	count = link_tasks(batch, sorted);
+	if (has_other_key || batch->has_several_keys)
+		error = resp_atomicity_check_tasks(session, sorted, count);
+	front_block_free(host, sorted);
+	if (error.kind == RESP_NOTHING && batch->is_transaction && batch->has_several_keys)
 		resp_unlock_plan(session);
-	return resp_nothing();
+	return error;
 }
 
 bool resp_batch_create(struct resp_session *session, struct resp_command *commands,
@@ -273,11 +217,6 @@ void resp_batch_destroy(struct front_host *host, struct resp_batch *batch)
 
 /* ---- joining ---- */
 
-static bool may_write(const struct resp_action *action)
-{
-	return !resp_action_is_read(action) && !(action->options & RESP_ONLY_READS);
-}
-
 /* Whether the reply says that the cluster lacks an owner, replicas or memory. Any other error is
  * caused by the command itself or by its key's value.
  */
@@ -311,7 +250,7 @@ bool resp_batch_note_done(struct front_host *host, struct resp_batch *batch,
 	for (const struct resp_task *task = first; task; task = task->next) {
 		batch->has_value |=
 			task->reply.kind == RESP_STRING || task->reply.kind == RESP_ENCODED;
-		if (may_write(&task->action))
+		if (resp_action_may_write(&task->action))
 			note_write(batch, &task->reply);
 	}
 	if (likely(batch->failure.kind == RESP_NOTHING))

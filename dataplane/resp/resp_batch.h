@@ -63,7 +63,4 @@ void resp_batch_join(struct front_host *host, struct resp_batch *batch);
 void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
 			   const struct resp_task *last);
 
-/* Returns RESP_NOTHING if a transaction or MSET may use a second key, and otherwise CROSSSLOT. */
-struct resp_reply resp_batch_check_second_key(const struct front_host *host, bool is_watching);
-
 #endif

@@ -22,8 +22,6 @@
 	  "writes of keys that transactions, scripts and similar commands have changed")           \
 	X(STEP_CONFLICTS, step_conflicts,                                                          \
 	  "times that such commands ran again, because another client had changed the key")        \
-	X(TAG_TRANSACTIONS, tag_transactions,                                                      \
-	  "transactions and MSETs in a store that write several keys of one hash tag, key by key") \
 	X(REDIRECTIONS, redirections, "commands of cluster clients that were answered MOVED")      \
 	X(SCRIPTS, scripts, "runs of scripts")                                                     \
 	X(SCRIPTS_STOPPED, scripts_stopped, "runs of scripts that met a limit")
@@ -51,6 +49,8 @@ struct resp_settings {
 	bool lets_others_script;
 	/* MSET and transactions may use several keys, and are then not atomic. */
 	bool allows_several_keys;
+	/* They may do so where no program can rely on atomicity: see resp_atomicity.h. */
+	bool allows_batches;
 	/* Errors of EXEC get a prefix that php-redis 5 needs: see resp_exec_error(). */
 	bool marks_exec_errors;
 	/* A write of a missing type gets NOTYPE, at which php-redis throws, in place of ERR. */

@@ -180,7 +180,8 @@ void resp_rename_prepare(const struct resp_session *session, struct resp_batch *
 	if (compare_keys(batch) != 0 && !resp_host_of(host)->node->settings.allows_several_keys) {
 		batch->tasks->reply =
 			resp_refusal(FRONT_REFUSAL_FORBIDDEN,
-				     "CROSSSLOT Godwit cannot rename atomically: set "
+				     "CROSSSLOT Godwit cannot rename atomically: keep the data in "
+				     "one key, such as a hash, or set "
 				     "resp.several_keys: on to let RENAME copy and delete");
 		return;
 	}

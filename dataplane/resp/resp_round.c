@@ -42,7 +42,7 @@ bool resp_round_is_needless(const struct resp_slot *slot)
 	for (const struct front_slot *next = &slot->front; next; next = next->younger) {
 		const struct resp_slot *later = (const struct resp_slot *)next;
 
-		if (next->use != FRONT_USE_READ &&
+		if (next->use >= FRONT_USE_WRITE &&
 		    (next->use != FRONT_USE_QUEUED || later->batch->has_several_keys ||
 		     later->tasks->action.verb != RESP_EVAL))
 			return resp_tasks_only_reply(slot->batch, slot->tasks);

@@ -116,11 +116,13 @@ bool resp_slot_add_next(struct resp_session *session)
 	if (asked == FRONT_TO_QUEUE) {
 		uint8_t room[WIRE_KEY_SIZE_MAX];
 		const struct resp_word stored = resp_key_stored(batch->database, task->key, room);
+		const bool may_write = resp_tasks_may_write(task);
 
 		if (batch->is_renaming)
 			front_slot_hold(&session->front, &slot->front);
-		front_slot_queue(&session->front, stored.at, stored.size);
-		if (!resp_tasks_only_read(slot))
+		front_slot_queue(&session->front, stored.at, stored.size,
+				 may_write ? FRONT_USE_QUEUED : FRONT_USE_QUEUED_READ);
+		if (may_write)
 			note_write(session, slot);
 	}
 	return true;
@@ -149,6 +151,14 @@ void resp_slot_begin(struct front_slot *front)
 	uint8_t room[WIRE_KEY_SIZE_MAX];
 
 	resp_update_join(slot, resp_key_stored(slot->batch->database, slot->tasks->key, room));
+}
+
+bool resp_slot_is_same_key(const struct front_slot *a, const struct front_slot *b)
+{
+	const struct resp_slot *left = (const void *)a, *right = (const void *)b;
+
+	return left->batch->database == right->batch->database &&
+	       resp_word_compare(left->tasks->key, right->tasks->key) == 0;
 }
 
 static __rte_noinline void remember_added(const struct resp_slot *slot)

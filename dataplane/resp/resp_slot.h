@@ -35,9 +35,10 @@ void resp_slot_add_scan(struct resp_session *session);
  */
 bool resp_slot_add_invalidation(struct resp_session *session, struct resp_word key);
 
-/* These are answered(), begin(), send() and settle() of struct front_dialect. */
+/* These are answered(), begin(), is_same_key(), send() and settle() of struct front_dialect. */
 uint8_t resp_slot_answered(void *context, struct proxy_request *request);
 void resp_slot_begin(struct front_slot *front);
+bool resp_slot_is_same_key(const struct front_slot *a, const struct front_slot *b);
 enum front_awaits resp_slots_send(struct front_session *front, struct front_output *output);
 enum front_awaits resp_slots_settle(struct front_session *front, struct front_output *output);
 

@@ -127,8 +127,6 @@ struct resp_batch {
 	uint8_t database;
 	bool is_transaction;
 	bool has_several_keys;
-	/* In a store, the batch writes several keys of one hash tag, which Redis does atomically. */
-	bool splits_tag;
 	/* The client waits for each reply of its transaction, so errors need resp_exec_error(). */
 	bool is_stepwise;
 	/* The transaction follows a WATCH, so it runs only if its key still has 'watched_version'.
@@ -231,6 +229,13 @@ struct resp_slot {
 
 static_assert(sizeof(struct resp_slot) <= FRONT_SLOT_SIZE, "it fits its place");
 
+/* Says how far a program may rely on the atomicity of a command; see resp_atomicity.h. */
+enum resp_reliance {
+	RESP_RELIANCE_DELETES,
+	RESP_RELIANCE_BATCH,
+	RESP_RELIANCE_ATOMIC,
+};
+
 /* These are the states of a session's MULTI. resp_transaction.h shows the transitions. */
 enum resp_transaction_state {
 	RESP_TRANSACTION_NONE,
@@ -322,6 +327,10 @@ struct resp_session {
 		const char *exec_error;
 		/* This is the first key that the transaction's queued commands name, or NULL. */
 		const struct resp_word *key;
+		/* The queued commands name another key than that, or than the watched one. */
+		bool has_other_key;
+		/* This is the highest value of the queued commands. */
+		enum resp_reliance reliance;
 		/* The queued commands take so many bytes, including the tasks that EXEC will make.
 		 */
 		uint64_t size;

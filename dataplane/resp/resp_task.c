@@ -15,6 +15,13 @@ bool resp_tasks_only_read(const struct resp_slot *slot)
 	return !slot->batch || !slot->batch->is_watching;
 }
 
+bool resp_tasks_may_write(const struct resp_task *first)
+{
+	while (first && !resp_action_may_write(&first->action))
+		first = first->next;
+	return first != NULL;
+}
+
 bool resp_tasks_only_reply(const struct resp_batch *batch, const struct resp_task *first)
 {
 	for (const struct resp_task *task = first; task; task = task->next) {

@@ -11,6 +11,9 @@
 
 bool resp_tasks_only_read(const struct resp_slot *slot);
 
+/* Whether any of the tasks on one key, which begin with 'first', may change it. */
+bool resp_tasks_may_write(const struct resp_task *first);
+
 /* Returns whether the slot's tasks, had they run, would have replaced their key whatever its value.
  */
 enum front_write resp_tasks_intent(const struct resp_slot *slot);

@@ -7,6 +7,7 @@
 #include "dataplane/resp/resp_transaction.h"
 
 #include "dataplane/resp/resp_access.h"
+#include "dataplane/resp/resp_atomicity.h"
 #include "dataplane/resp/resp_batch.h"
 #include "dataplane/resp/resp_invalidation.h"
 #include "dataplane/resp/resp_redirect.h"
@@ -99,21 +100,22 @@ void resp_transaction_defer_error(struct resp_session *session)
 /* ---- queuing ---- */
 
 /* Sets '*key' to the command's first key, or to NULL if it has none or is invalid or forbidden.
- * Returns false if it must wait to compile a script.
+ * With a key, '*action' gets the command's verb and options. Returns false if it must wait to
+ * compile a script.
  */
 static bool find_first_key(struct front_session *front, const struct resp_command *command,
-			   const struct resp_word **key)
+			   const struct resp_word **key, struct resp_action *action)
 {
-	struct resp_action action;
 	struct resp_reply error;
 	struct resp_word word;
 
+	*action = (struct resp_action){ .verb = command->rule->verb };
 	if (command->rule->verb == RESP_EVAL)
 		return resp_script_find_key(front, command, key);
 	*key = NULL;
 	if (command->rule->verb > RESP_EVAL)
 		return true;
-	error = resp_command_read(front->host, command, 0, &word, &action);
+	error = resp_command_read(front->host, command, 0, &word, action);
 	if (error.kind == RESP_NOTHING)
 		*key = &command->words[1];
 	resp_reply_replace(front->host, &error, resp_nothing());
@@ -145,15 +147,22 @@ static bool keeps_to_one_key(struct resp_session *session, const struct resp_wor
 
 static bool check_last_keys(struct resp_session *session, struct resp_reply *error)
 {
+	struct resp_transaction *transaction = &session->transaction;
 	const struct resp_word *key;
+	struct resp_action action;
 
-	*error = resp_batch_check_second_key(session->front.host, session->watch.key_size > 0);
-	if (error->kind == RESP_NOTHING)
+	*error = resp_nothing();
+	if (resp_host_of(session->front.host)->node->settings.allows_several_keys &&
+	    session->watch.key_size == 0)
 		return true;
-	if (!find_first_key(&session->front, session->transaction.last, &key))
+	if (!find_first_key(&session->front, transaction->last, &key, &action))
 		return false;
-	if (!key || keeps_to_one_key(session, key))
-		*error = resp_nothing();
+	if (!key)
+		return true;
+	transaction->reliance = RTE_MAX(transaction->reliance, resp_reliance_of(&action));
+	transaction->has_other_key |= !keeps_to_one_key(session, key);
+	if (transaction->has_other_key)
+		*error = resp_atomicity_check_queued(session);
 	return true;
 }
 

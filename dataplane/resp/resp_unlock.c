@@ -38,11 +38,6 @@ static struct resp_task *find_unlock(const struct front_host *host, struct resp_
 	return unlock;
 }
 
-static bool keeps_order(const struct resp_session *session)
-{
-	return session->front.key_queue_mask == 0;
-}
-
 /* Advances to the next unlock, which must exist. It is never due ahead of its own place. */
 static void seek_unlock(struct resp_batch *batch)
 {
@@ -89,7 +84,7 @@ void resp_unlock_plan(const struct resp_session *session)
 	if (batch->unlocks.left == 0)
 		return;
 	seek_unlock(batch);
-	if (!keeps_order(session))
+	if (session->front.order == FRONT_ORDER_KEY)
 		await_later_writes(batch);
 }
 
@@ -100,7 +95,7 @@ struct resp_task *resp_unlock_next(const struct resp_session *session)
 			       batch->unlocks.left <= RESP_UNLOCKS_IN_TURN;
 
 	/* On an ordered connection, the session's only key queue makes the unlock wait. */
-	if (must_wait && !keeps_order(session) && session->front.first)
+	if (must_wait && session->front.order != FRONT_ORDER_CONNECTION && session->front.first)
 		return NULL;
 	return &batch->tasks[batch->tasks[batch->unlocks.next_index].first_index];
 }

@@ -8,8 +8,8 @@
  * last RESP_UNLOCKS_IN_TURN unlocks run one after the other. Earlier ones run together, so that a
  * thousand deletes do not take a thousand round trips.
  *
- * In two cases, an unlock waits only for the tasks before it: with tcp.order: connection, and if
- * the replies of many reads would pile up behind its own.
+ * In two cases, an unlock waits only for the tasks before it: if commands for different keys keep
+ * their order, and if the replies of many reads would pile up behind its own.
  *
  * It runs on the thread that serves the connection.
  */

@@ -11,10 +11,14 @@
 
 #include "dataplane/resp/resp_round.h"
 
-/* Ready updates run at most so many times in a turn. An update of this worker's own key needs three
+/* All ready updates may run so many times in a turn. An update of this worker's own key needs three
  * passes: to read, to write, and to take the answer.
  */
-#define PASSES_MAX 3u
+#define PASSES_MIN 3u
+/* Further passes follow until so many runs have been made. The updates of an ordered pipeline begin
+ * one after the other, and would otherwise each cost a turn with its system calls.
+ */
+#define RUNS_MAX (PASSES_MIN * 128u)
 
 static_assert(sizeof(struct resp_update) <= RESP_UPDATE_SIZE, "the plan of memory has its size");
 
@@ -150,12 +154,13 @@ enum front_awaits resp_updates_run(struct front_host *host)
 {
 	struct resp_host *state = resp_host_of(host);
 
-	for (uint32_t pass = 0; pass < PASSES_MAX && state->ready; pass++) {
+	for (uint32_t pass = 0, runs = 0;
+	     state->ready && (pass < PASSES_MIN || (state->has_woken && runs < RUNS_MAX)); pass++) {
 		struct resp_update *update = state->ready;
 
 		state->ready = NULL;
 		state->has_woken = false;
-		for (struct resp_update *next; update; update = next) {
+		for (struct resp_update *next; update; update = next, runs++) {
 			next = update->next_ready;
 			update->is_ready = false;
 			while (update->first && go_on(update))

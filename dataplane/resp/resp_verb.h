@@ -190,6 +190,11 @@ static inline bool resp_action_is_read(const struct resp_action *action)
 	return action->verb < RESP_WATCH;
 }
 
+static inline bool resp_action_may_write(const struct resp_action *action)
+{
+	return !resp_action_is_read(action) && !(action->options & RESP_ONLY_READS);
+}
+
 /* Returns whether the action can run without reading its key, as a plain SET can. */
 static inline bool resp_action_is_blind(const struct resp_action *action)
 {

@@ -112,11 +112,16 @@ uint32_t wire_slot_of(const uint8_t *key, size_t size)
 	return hash_any_key(key, size);
 }
 
-uint32_t wire_slot_partition_of(const void *key, size_t size, uint32_t partition_count)
+uint32_t wire_slot_of_stored(const void *key, size_t size)
 {
 	const uint8_t *bytes = key;
 
 	if (__builtin_expect(size >= 2 && bytes[0] == 0xff, 0))
-		return wire_slot_partition(hash_any_key(bytes + 2, size - 2), partition_count);
-	return wire_slot_partition(wire_slot_of(bytes, size), partition_count);
+		return hash_any_key(bytes + 2, size - 2);
+	return wire_slot_of(bytes, size);
+}
+
+uint32_t wire_slot_partition_of(const void *key, size_t size, uint32_t partition_count)
+{
+	return wire_slot_partition(wire_slot_of_stored(key, size), partition_count);
 }

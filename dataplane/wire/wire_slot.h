@@ -22,9 +22,12 @@ static inline uint32_t wire_slot_partition(uint32_t slot, uint32_t partition_cou
 	return slot * partition_count / WIRE_SLOT_COUNT;
 }
 
-/* Returns a stored key's partition in a cluster with hash slots. A key that begins with 0xff names
- * its database in its first two bytes. Clients do not hash those, so they are skipped.
+/* Returns a stored key's hash slot. A key that begins with 0xff names its database in its first two
+ * bytes. Clients do not hash those, so they are skipped.
  */
+uint32_t wire_slot_of_stored(const void *key, size_t size);
+
+/* Returns a stored key's partition in a cluster with hash slots. */
 uint32_t wire_slot_partition_of(const void *key, size_t size, uint32_t partition_count);
 
 #endif

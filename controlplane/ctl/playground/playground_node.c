@@ -129,7 +129,6 @@ static void set_all(struct arguments *arguments, const struct playground_site *s
 	if (plan->has_cluster_port)
 		set(arguments, "resp.cluster_%s=%s", listen,
 		    playground_site_address(site, node, PLAYGROUND_RESP_CLUSTER, address));
-	set(arguments, "resp.several_keys=on");
 	set(arguments, "cluster.listen=%s",
 	    playground_site_address(site, node, PLAYGROUND_BUS, address));
 	set(arguments, "cluster.name=playground");

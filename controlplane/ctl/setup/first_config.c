@@ -203,9 +203,10 @@ static void write_access(const struct first_config *config, FILE *out)
 	else if (config->is_cache)
 		fputs("tcp:\n", out);
 	if (config->is_cache)
-		fputs("  # Pipelined commands keep their order only for each key, which is "
-		      "faster.\n"
-		      "  order: key\n",
+		fputs("  # Pipelined memcached commands keep their order only for each key, which "
+		      "is\n"
+		      "  # faster. Those of Redis clients keep all of their order.\n"
+		      "  order: memcached_key\n",
 		      out);
 }
 
@@ -219,12 +220,7 @@ static void write_ports(const struct first_config *config, FILE *out)
 	      "  # Standalone Redis clients connect here, at any node.\n"
 	      "  tls_listen: \"*:6380\"\n"
 	      "  # Cluster clients connect here. A cluster cannot get this port later.\n"
-	      "  cluster_tls_listen: \"*:7380\"\n"
-	      "  # MSET and MULTI may name several keys, as the default pipelines of many\n"
-	      "  # libraries do. They are atomic only for each key; off refuses them instead.\n"
-	      "  several_keys: on\n"
-	      "  # php-redis throws at a write to an unsupported type, such as a set.\n"
-	      "  mark_missing_types: on\n",
+	      "  cluster_tls_listen: \"*:7380\"\n",
 	      out);
 	if (has_guests(config))
 		fputs("  # Guests, who need no login, connect here without TLS.\n"

@@ -92,7 +92,7 @@
 {{- /* These defaults give way to a variable in extraEnv, and to null in options. */ -}}
 {{- $defaults := dict -}}
 {{- if eq $values.mode "cache" -}}
-  {{- $_ := set $defaults "tcp.order" "key" -}}
+  {{- $_ := set $defaults "tcp.order" "memcached_key" -}}
 {{- else if not $values.persistence.enabled -}}
   {{- $_ := set $defaults "storage.snapshot" "none" -}}
 {{- end -}}

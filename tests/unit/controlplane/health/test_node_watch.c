@@ -50,7 +50,7 @@ static const struct counter_row played_rows[] = {
 	{ "frames_received", offsetof(struct played, counters[3]), "frames" },
 	{ "get_misses", offsetof(struct played, counters[4]), "not found" },
 	{ "status_too_few_copies", offsetof(struct played, counters[5]), "refused" },
-	{ "resp_tag_transactions", offsetof(struct played, counters[6]), "not atomic" },
+	{ "resp_scripts", offsetof(struct played, counters[6]), "scripts" },
 };
 static const struct counter_table played_table = { played_rows, 7 };
 
@@ -398,22 +398,6 @@ static void the_metrics_page_groups_counters_by_prefix(void)
 	fixture_fini(&f);
 }
 
-static void a_transaction_on_one_tag_is_announced_for_an_hour(void)
-{
-	struct fixture f;
-
-	fixture_init(&f);
-	pass(&f, 1000, true);
-	CU_ASSERT_EQUAL(node_watch_troubles(f.watch), 0);
-	f.played.counters[6]++;
-	pass(&f, 1000, true);
-	pass(&f, 3599000, true);
-	CU_ASSERT_EQUAL(node_watch_troubles(f.watch), NODE_TROUBLE_TAG_TRANSACTIONS);
-	pass(&f, 1000, true);
-	CU_ASSERT_EQUAL(node_watch_troubles(f.watch), 0);
-	fixture_fini(&f);
-}
-
 static void only_busy_workers_beside_free_cpus_are_too_few(void)
 {
 	struct fixture f;
@@ -476,7 +460,6 @@ int main(void)
 		UNIT_TEST(the_share_of_reads_that_found_something_is_told),
 		UNIT_TEST(the_status_page_holds_every_number),
 		UNIT_TEST(the_metrics_page_groups_counters_by_prefix),
-		UNIT_TEST(a_transaction_on_one_tag_is_announced_for_an_hour),
 		{ NULL, NULL },
 	};
 

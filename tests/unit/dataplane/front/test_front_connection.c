@@ -51,7 +51,8 @@ static void a_long_transaction_or_command_is_finished(void)
 {
 	for (int keeps_order = 0; keeps_order <= 1; keeps_order++) {
 		open_with_several_keys();
-		story->node.settings.orders_connection[DIALECT_RESP] = keeps_order;
+		story->node.settings.orders[DIALECT_RESP] =
+			keeps_order ? FRONT_ORDER_CONNECTION : FRONT_ORDER_KEY;
 		leave_stuck(&resp_dialect, for_all_keys("MULTI\n", "SET ", " 1\n", "EXEC\n"));
 		await_the_lost();
 		CU_ASSERT_TRUE(has_keys(KEY_COUNT));

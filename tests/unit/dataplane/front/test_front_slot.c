@@ -206,7 +206,7 @@ static struct story *begin_in_order(void)
 {
 	struct story *story = begin_three();
 
-	story->node.settings.orders_connection[DIALECT_MEMCACHED] = true;
+	story->node.settings.orders[DIALECT_MEMCACHED] = FRONT_ORDER_CONNECTION;
 	front_session_init(&story->front, &story->host, &memcached_dialect);
 	return story;
 }
@@ -266,7 +266,8 @@ static struct story *begin_with_workers(bool is_in_order)
 
 	story->cluster.keeps_copies = true;
 	share_partitions(story);
-	story->node.settings.orders_connection[DIALECT_MEMCACHED] = is_in_order;
+	story->node.settings.orders[DIALECT_MEMCACHED] =
+		is_in_order ? FRONT_ORDER_CONNECTION : FRONT_ORDER_KEY;
 	front_session_init(&story->front, &story->host, &memcached_dialect);
 	return story;
 }

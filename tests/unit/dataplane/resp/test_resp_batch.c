@@ -49,7 +49,7 @@ static void a_refused_write_makes_exec_one_error(void)
 
 	story->cluster.nodes[1].shared->backups_min = 1;
 	for (size_t i = 0; i < 2 * RTE_DIM(rows); i++) {
-		story->front.key_queue_mask = i % 2 ? 0 : UINT32_MAX;
+		story->front.order = i % 2 ? FRONT_ORDER_CONNECTION : FRONT_ORDER_KEY;
 		check_exec(story, rows[i / 2][0], rows[i / 2][1]);
 	}
 	check(story, "MSET k 1 far 1\nMSET own 1 k 1\n", NOT_DONE "copies_min " UNKNOWN " ");

@@ -570,7 +570,7 @@ static void by_connection_a_step_holds_up_later_commands(void)
 	struct story *story = begin(3, 1);
 	char key[16];
 
-	story->front.key_queue_mask = 0;
+	story->front.order = FRONT_ORDER_CONNECTION;
 	key_in(wire_partition_of("k", 1, UNIT_CLUSTER_PARTITIONS) == 2 ? 5 : 2, key);
 	story->cluster.decide = silence_node_1;
 	give_text(story, "GETSET k v\nGETSET %s v\nDEL %s k %s\n", key, key, key);
@@ -746,26 +746,6 @@ static void a_script_never_sees_the_guess_of_another_key(void)
 	end(story);
 }
 
-static void a_store_counts_transactions_that_write_one_tag_twice(void)
-{
-	struct story *story = begin(1, 1);
-	const uint64_t *count = &story->front.counters->values[RESP_COUNT_TAG_TRANSACTIONS];
-
-	check(story, "MSET {t}a 1 {t}b 1\n", "-CROSSSLOT ~");
-	settings_of(story)->allows_several_keys = true;
-	check(story, "MULTI\nINCR {t}a\nINCR {t}a\nGET {t}b\nINCR {u}a\nDEL {}a {}b\nEXEC\n",
-	      "~*5 :1 :2 $-1 :1 :0 ");
-	CU_ASSERT_EQUAL(*count, 0);
-	check(story, "MULTI\nGET a{t}\nINCR a{t}\nINCR b{u}\nDEL c{t}\nEXEC\n",
-	      "~*4 $-1 :1 :1 :0 ");
-	check(story, "MSET t 1 {t}a 1 {t}b 1\n", "+OK ");
-	CU_ASSERT_EQUAL(*count, 2);
-	story->cluster.nodes[0].route->is_cache = true;
-	check(story, "MSET {t}a 1 {t}b 1\n", "+OK ");
-	CU_ASSERT_EQUAL(*count, 2);
-	end(story);
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -808,7 +788,6 @@ int main(void)
 		UNIT_TEST(a_refused_write_fails_no_command_before_it),
 		UNIT_TEST(rounds_are_tentative_again_after_a_lost_reservation),
 		UNIT_TEST(a_script_never_sees_the_guess_of_another_key),
-		UNIT_TEST(a_store_counts_transactions_that_write_one_tag_twice),
 		{ NULL, NULL },
 	};
 

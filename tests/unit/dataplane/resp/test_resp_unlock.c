@@ -24,7 +24,7 @@ static struct story *begin_stuck(const char *take, const char *commands, bool ke
 	CU_ASSERT_FATAL(partition_of("lock") != partition_of("k"));
 	unit_cluster_agree(&story->cluster, partition_of("lock"), 0, 3);
 	settings_of(story)->allows_several_keys = true;
-	story->front.key_queue_mask = keeps_order ? 0 : UINT32_MAX;
+	story->front.order = keeps_order ? FRONT_ORDER_CONNECTION : FRONT_ORDER_KEY;
 	check(story, text("%s\nEXISTS lock\n", take), "~ :1 ");
 	version = version_of_lock(story);
 	story->cluster.decide = silence_node_1;
