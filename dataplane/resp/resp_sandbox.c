@@ -14,8 +14,9 @@
 #include <sys/param.h>
 
 #include "dataplane/core/core_clock.h"
+#include "dataplane/resp/resp_lua_math.h"
 #include "dataplane/resp/resp_lua_number.h"
-#include "dataplane/resp/resp_lua_operand.h"
+#include "dataplane/resp/resp_lua_source.h"
 
 #define HOOK_INSTRUCTIONS 100
 #define HEAVY_SIZE 4096u
@@ -28,13 +29,6 @@
  */
 #define UNTIMED_NS 100000u
 #define ENVIRONMENT "environment"
-/* Lua's '..' would write 10 / 2 as "5.0", and has no hook for numbers. So the compiler gets this
- * text behind each operand, which calls add_or_convert() in so many instructions. The mark is a
- * string, because a script can give any name another meaning.
- */
-#define CONVERSION_MARK "\1operand\1"
-#define CONVERSION " +'" CONVERSION_MARK "' "
-#define CONVERSION_INSTRUCTIONS 3u
 
 static struct resp_sandbox *sandbox_of(lua_State *lua)
 {
@@ -163,20 +157,6 @@ static int look_up_global(lua_State *lua)
 	return sandbox->has_missed_name ? luaL_error(lua, "%s", sandbox->error) : 1;
 }
 
-/* Implements the addition of strings. Its upvalues are Lua's own, and CONVERSION_MARK. */
-static int add_or_convert(lua_State *lua)
-{
-	struct resp_sandbox *sandbox = sandbox_of(lua);
-
-	if (!lua_rawequal(lua, 2, lua_upvalueindex(2)))
-		return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
-	/* The script has not written these instructions, so they do not count against its limit. */
-	sandbox->instructions -= MIN(sandbox->instructions, CONVERSION_INSTRUCTIONS);
-	lua_settop(lua, 1);
-	resp_lua_number_to_text(lua, 1);
-	return 1;
-}
-
 /* Replaces the table on top of the stack by an empty one through which it can only be read. */
 static void make_read_only(lua_State *lua, lua_CFunction read)
 {
@@ -206,20 +186,6 @@ static int unpack(lua_State *lua)
 	for (int i = 0; i < count; i++)
 		lua_rawgeti(lua, 1, first + i);
 	return count;
-}
-
-/* Pushes Lua's math library, newly seeded and without randomseed(), because all scripts share one
- * generator. Lua's own seed would repeat within a second.
- */
-static void push_math(lua_State *lua)
-{
-	luaL_requiref(lua, LUA_MATHLIBNAME, luaopen_math, 0);
-	lua_getfield(lua, -1, "randomseed");
-	lua_pushinteger(lua, (lua_Integer)core_clock_read_ns(CLOCK_MONOTONIC));
-	lua_pushinteger(lua, (lua_Integer)(uintptr_t)lua);
-	lua_call(lua, 2, 0);
-	lua_pushnil(lua);
-	lua_setfield(lua, -2, "randomseed");
 }
 
 /* Calls the wrapped table function, unless its list is too long. A table with a few far-apart keys
@@ -257,6 +223,7 @@ static void offer_strings_and_tables(lua_State *lua)
 {
 	luaL_requiref(lua, LUA_TABLIBNAME, luaopen_table, 0);
 	resp_lua_number_adapt(lua, "concat", "lti");
+	resp_lua_number_adapt(lua, "insert", "-p-");
 	keep_only(lua, (const char *const[]){ "insert", "concat", NULL }, call_with_list);
 	make_read_only(lua, look_up);
 	lua_setglobal(lua, "table");
@@ -274,10 +241,7 @@ static void offer_strings_and_tables(lua_State *lua)
 	lua_getmetatable(lua, -1);
 	lua_pushvalue(lua, -3);
 	lua_setfield(lua, -2, "__index");
-	lua_getfield(lua, -1, "__add");
-	lua_pushliteral(lua, CONVERSION_MARK);
-	lua_pushcclosure(lua, add_or_convert, 2);
-	lua_setfield(lua, -2, "__add");
+	resp_lua_number_set_operators(lua, &sandbox_of(lua)->instructions);
 }
 
 static void offer_redis(lua_State *lua)
@@ -288,7 +252,7 @@ static void offer_redis(lua_State *lua)
 	lua_newtable(lua);
 	luaL_setfuncs(lua, sandbox_of(lua)->functions, 0);
 	for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++) {
-		lua_pushinteger(lua, (lua_Integer)i);
+		lua_pushnumber(lua, (lua_Number)i);
 		lua_setfield(lua, -2, levels[i]);
 	}
 	make_read_only(lua, look_up);
@@ -299,8 +263,7 @@ static void offer_redis(lua_State *lua)
 
 static int furnish(lua_State *lua)
 {
-	static const char *const offered[] = { "tonumber", "tostring", "type",   "pairs", "ipairs",
-					       "next",     "select",   "assert", "error" };
+	static const char *const offered[] = { "tostring", "type", "select", "assert", "error" };
 
 	luaL_requiref(lua, LUA_GNAME, luaopen_base, 0);
 	lua_newtable(lua);
@@ -311,21 +274,13 @@ static int furnish(lua_State *lua)
 	lua_pushvalue(lua, -1);
 	lua_rawseti(lua, LUA_REGISTRYINDEX, LUA_RIDX_GLOBALS);
 	lua_register(lua, "unpack", unpack);
-	lua_getglobal(lua, "tonumber");
-	lua_pushcclosure(lua, resp_lua_number_parse, 1);
-	lua_setglobal(lua, "tonumber");
+	resp_lua_number_set_functions(lua);
 	resp_lua_number_adapt(lua, "tostring", "t");
 	resp_lua_number_adapt(lua, "select", "i-");
 	resp_lua_number_adapt(lua, "unpack", "-i");
 	make_read_only(lua, look_up_global);
 	lua_setfield(lua, LUA_REGISTRYINDEX, ENVIRONMENT);
-	push_math(lua);
-	/* Lua 5.4 would compare the strings of ARGV as texts. */
-	resp_lua_number_adapt(lua, "min", "n");
-	resp_lua_number_adapt(lua, "max", "n");
-	resp_lua_number_adapt(lua, "random", "i");
-	lua_getfield(lua, -1, "fmod");
-	lua_setfield(lua, -2, "mod");
+	resp_lua_math_push(lua);
 	make_read_only(lua, look_up);
 	lua_setglobal(lua, "math");
 	offer_redis(lua);
@@ -337,9 +292,8 @@ static int furnish(lua_State *lua)
 
 struct source {
 	const char *at;
-	/* CONVERSION is due at this place, unless it is NULL. */
-	const char *operand_end;
-	struct resp_lua_operands operands;
+	struct resp_lua_insertion due;
+	struct resp_lua_source scan;
 	bool is_patient;
 };
 
@@ -349,13 +303,14 @@ static const char *read_source(lua_State *lua, void *context, size_t *size)
 
 	if (is_late(sandbox_of(lua), RESP_COMPILE_NS_MAX) && !source->is_patient)
 		luaL_error(lua, "the compilation was broken off");
-	if (source->at == source->operand_end) {
-		source->operand_end = resp_lua_operand_next(&source->operands);
-		*size = strlen(CONVERSION);
-		return CONVERSION;
+	if (source->at == source->due.at && source->due.text) {
+		const char *text = source->due.text;
+
+		source->due = resp_lua_source_next(&source->scan);
+		*size = strlen(text);
+		return text;
 	}
-	*size = MIN((size_t)((source->operand_end ?: source->operands.end) - source->at),
-		    SOURCE_PIECE_SIZE);
+	*size = MIN((size_t)(source->due.at - source->at), SOURCE_PIECE_SIZE);
 	source->at += *size;
 	return source->at - *size;
 }
@@ -366,11 +321,11 @@ static const char *read_source(lua_State *lua, void *context, size_t *size)
 bool resp_sandbox_compile(lua_State *lua, const char *source, size_t size, bool is_patient)
 {
 	struct source rest = { .at = source,
-			       .operands = { .at = source, .end = source + size },
+			       .scan = { .at = source, .end = source + size },
 			       .is_patient = is_patient };
 
 	start_clock(sandbox_of(lua));
-	rest.operand_end = resp_lua_operand_next(&rest.operands);
+	rest.due = resp_lua_source_next(&rest.scan);
 	return lua_load(lua, read_source, &rest, "@user_script", "t") == LUA_OK;
 }
 

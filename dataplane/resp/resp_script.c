@@ -98,7 +98,7 @@ static void push_array(lua_State *lua, const uint8_t *array, const uint8_t *end)
 static void push_reply(lua_State *lua, const struct resp_reply *reply)
 {
 	if (reply->kind == RESP_INTEGER)
-		lua_pushinteger(lua, reply->number);
+		lua_pushnumber(lua, (lua_Number)reply->number);
 	else if (reply->kind == RESP_ENCODED)
 		push_array(lua, reply->bytes, reply->bytes + reply->size + 2);
 	else if (reply->kind == RESP_NULL)
@@ -229,12 +229,18 @@ static int redis_call(lua_State *lua)
 	return run->fails_with_last ? lua_error(lua) : 1;
 }
 
+static const char *text_argument(lua_State *lua)
+{
+	resp_lua_number_to_text(lua, 1);
+	return luaL_checkstring(lua, 1);
+}
+
 /* Implements redis.error_reply(). An error must begin with a code, so a message of a single word
  * gets "ERR " before it.
  */
 static int redis_error_reply(lua_State *lua)
 {
-	const char *text = luaL_checkstring(lua, 1);
+	const char *text = text_argument(lua);
 
 	lua_pushfstring(lua, "%s%s", strchr(text, ' ') ? "" : "ERR ", text + (text[0] == '-'));
 	return wrap(lua, "err");
@@ -242,7 +248,7 @@ static int redis_error_reply(lua_State *lua)
 
 static int redis_status_reply(lua_State *lua)
 {
-	lua_pushstring(lua, luaL_checkstring(lua, 1));
+	lua_pushstring(lua, text_argument(lua));
 	return wrap(lua, "ok");
 }
 
@@ -316,8 +322,6 @@ static struct resp_reply reply_of(lua_State *lua, const struct run *run)
 	case LUA_TSTRING:
 		return resp_string(lua_tostring(lua, -1), lua_rawlen(lua, -1));
 	case LUA_TNUMBER:
-		if (lua_isinteger(lua, -1))
-			return resp_integer(lua_tointeger(lua, -1));
 		return resp_integer(fabs(lua_tonumber(lua, -1)) < 0x1p63
 					    ? (int64_t)lua_tonumber(lua, -1)
 					    : INT64_MIN);

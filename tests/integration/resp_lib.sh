@@ -50,8 +50,9 @@ start_server() {
 	wait_until 10 in_net a nc -z 127.0.0.1 "$2"
 }
 
+# start_redis: starts Redis, or the program REDIS_SERVER, at port 6390.
 start_redis() {
-	start_server redis 6390 redis-server --port 6390 --bind 127.0.0.1 --save '' --dir "$WORK"
+	start_server redis 6390 "${REDIS_SERVER:-redis-server}" --port 6390 --bind 127.0.0.1 --save '' --dir "$WORK"
 }
 
 # start_redis_member PORT: starts a node for a cluster of Redis, or of the program REDIS_SERVER.

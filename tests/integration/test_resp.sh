@@ -21,6 +21,15 @@ test_the_same_commands_get_the_same_replies() {
 	node_stop a/1
 }
 
+# REDIS_SERVER may name Valkey, which has the same Lua.
+test_scripts_compute_the_same_numbers() {
+	net_create a
+	lone_node
+	start_redis
+	in_net a python3 "$HERE/resp_arithmetic.py" 127.0.0.1:6390 "${NODES[0]}" "${SEED:-1}" 4000 >"$WORK/same" 2>&1 || fail "$(cat "$WORK/same")"
+	node_stop a/1
+}
+
 test_a_cluster_gives_the_same_replies() {
 	resp_cluster --set resp.several_keys=on
 	start_redis

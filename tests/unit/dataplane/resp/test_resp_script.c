@@ -59,8 +59,13 @@ static void instructions_are_limited(void)
 
 	is_cpu_time_still = true;
 	check(story, "EVAL 'for i = 1, 9000 do end return 1' 0\n", ":1 ");
+	/* A round has five instructions of the script's own. Those of the marks do not count. */
+	check(story, "EVAL 'local t = {{}} for i = 1, 1900 do local n = #t[1] % i + i end' 0\n",
+	      "$-1 ");
+	check_stopped(story, "for i = 1, 2100 do local n = i % i % i % i % i end",
+		      "-ERR ~more than 10000 instructions ");
 	check_stopped(story, "for i = 1, 11000 do end", "-ERR ~more than 10000 instructions ");
-	CU_ASSERT_EQUAL(story->front.counters->values[RESP_COUNT_SCRIPTS_STOPPED], 1);
+	CU_ASSERT_EQUAL(story->front.counters->values[RESP_COUNT_SCRIPTS_STOPPED], 2);
 	is_cpu_time_still = false;
 	end(story);
 }
@@ -217,7 +222,7 @@ static void a_new_state_has_new_random_numbers(void)
 
 	for (size_t i = 0; i < RTE_DIM(seen); i++) {
 		snprintf(seen[i], sizeof(seen[i]), "%.31s",
-			 replies_to(story, "SCRIPT FLUSH\nEVAL 'return math.random(0)' 0\n"));
+			 replies_to(story, "SCRIPT FLUSH\nEVAL 'return math.random(2^53)' 0\n"));
 		for (size_t k = 0; k < i; k++)
 			CU_ASSERT_FATAL(strcmp(seen[i], seen[k]) != 0);
 	}
@@ -314,6 +319,19 @@ static void large_replies_leave_one_by_one_beside_a_refused_script(void)
 	end(story);
 }
 
+/* The expression must give this text. Its word(n) returns what a command gets for 'n'. */
+static void check_value(struct story *story, const char *expression, const char *value)
+{
+	char expected[64];
+
+	snprintf(expected, sizeof(expected), "$%zu %s ", strlen(value), value);
+	check(story,
+	      text("EVAL \"local function word(n) redis.call('set', KEYS[1], n) "
+		   "return redis.call('getdel', KEYS[1]) end return %s\" 1 k\n",
+		   expression),
+	      expected);
+}
+
 static void numbers_are_written_and_read_as_by_valkey(void)
 {
 	static const char *const rows[][2] = {
@@ -343,23 +361,98 @@ static void numbers_are_written_and_read_as_by_valkey(void)
 		{ "(function(_ENV) return a .. 2.0 end)({a = 'x'})", "x2" },
 		{ "(function() local a = 1.0 .. 'x' (type)(a) return a end)()", "1x" },
 		{ "'x' .. (function() return tonumber end)'a'('2.0')", "x2" },
-		{ "tostring(tonumber('abcdef0000000000000010', 16))", "16" },
+		{ "tostring(tonumber('abcdef0000000000000010', 16))", "1.844674407371e+19" },
 		{ "tostring(tonumber('0x1f', 16))", "31" },
 		{ "math.mod(-7, 3) .. ':' .. math.mod('5.5', 2)", "-1:1.5" },
 	};
 	struct story *story = begin(1, 1);
-	char expected[64];
 
-	for (size_t i = 0; i < RTE_DIM(rows); i++) {
-		snprintf(expected, sizeof(expected), "$%zu %s ", strlen(rows[i][1]), rows[i][1]);
-		check(story,
-		      text("EVAL \"local function word(n) redis.call('set', KEYS[1], n) "
-			   "return redis.call('getdel', KEYS[1]) end return %s\" 1 k\n",
-			   rows[i][0]),
-		      expected);
-	}
+	for (size_t i = 0; i < RTE_DIM(rows); i++)
+		check_value(story, rows[i][0], rows[i][1]);
 	check_stopped(story, "return 'a' .. false", "-ERR ~attempt to concatenate a boolean~");
 	check_stopped(story, "return 'a' .. [[", "-ERR Error compiling~");
+	end(story);
+}
+
+/* Each source gives 2. An integer that is squared six times would wrap to 0. */
+static void no_product_wraps(void)
+{
+	static const char *const sources[] = {
+		"2",
+		"0x2",
+		"'2'",
+		"-'-2'",
+		"'5' // '2'",
+		"#'ab'",
+		"#{1, 1}",
+		"('ab'):len()",
+		"tonumber('2')",
+		"tonumber('10', 2)",
+		"select('#', 1, 1)",
+		"redis.LOG_NOTICE",
+		"redis.call('incrby', KEYS[1], 2), redis.call('del', KEYS[1])",
+		"math.floor(2.5)",
+		"math.ceil(1.5)",
+		"math.abs('-2')",
+		"math.max('1', '2')",
+		"math.modf(2.5)",
+		"math.fmod('5', '3')",
+		"select(2, math.frexp(2))",
+		"math.random(2, 2)",
+		"next({[2] = 1})",
+		"next({1, 1}, 1)",
+		"pairs({})({[2] = 1})",
+		"ipairs({})({1, 1}, 1)",
+		"(function() for i = 2, 2 do return i end end)()",
+		"6 & 3",
+		"2 | 0",
+		"3 ~ 1",
+		"~-3",
+		"1 << 1",
+		"4 >> 1",
+	};
+	struct story *story = begin(1, 1);
+
+	for (size_t i = 0; i < RTE_DIM(sources); i++) {
+		char square[256];
+
+		snprintf(square, sizeof(square),
+			 "(function(n) for _ in ipairs({1, 2, 3, 4, 5, 6}) do n = n * n end "
+			 "return word(n) end)(%s)",
+			 sources[i]);
+		check_value(story, square, "18446744073709552000");
+	}
+	end(story);
+}
+
+static void operators_compute_as_in_valkey(void)
+{
+	static const char *const rows[][2] = {
+		{ "word(4611686018427387904 * 4)", "18446744073709552000" },
+		{ "word(0xffffffffffffffff + '0x10000000000000000')", "36893488147419103000" },
+		{ "word(9007199254740993)", "9007199254740992" },
+		{ "word(25e-2 + 0xe+1 + .5 + 0x1p-1)", "16.25" },
+		{ "word(({[9007199254740993] = 1})[9007199254740992])", "1" },
+		{ "tostring(1 % 0 ~= 1 % 0)", "true" },
+		{ "tostring(5 % math.huge == 5)", "false" },
+		{ "-7 % 3 .. 2 * 7 % 4 * 3 .. 7 % -2 ^ 2", "26-1" },
+		{ "12 / #'abc' .. 2 ^ #'abc' .. -#'ab' .. 2 ^ 3 ^ 2", "48-2512" },
+		{ "tostring(math.ceil(-0.5))", "-0" },
+		{ "word(1 | 6 & 3 << 1 ~ 8)", "15" },
+		{ "word(nil or ~1 * 2)", "-4" },
+		{ "redis.status_reply(7).ok .. redis.error_reply(7).err", "7ERR 7" },
+	};
+	struct story *story = begin(1, 1);
+
+	for (size_t i = 0; i < RTE_DIM(rows); i++)
+		check_value(story, rows[i][0], rows[i][1]);
+	check_stopped(story, "return 1 << 60 | 1", "-ERR ~does not fit a float ");
+	check_stopped(story, "return 1.5 & 1", "-ERR ~no integer representation ");
+	check_stopped(story, "\\nreturn 1 % {}",
+		      "-ERR user_script:2: ~arithmetic on a table value ");
+	check_stopped(story, "return 'x' * 2", "-ERR ~arithmetic on a string value ");
+	check_stopped(story, "return math.tointeger(2)", "-ERR ~scripts have no 'tointeger' ");
+	check_stopped(story, "return 0x", "-ERR ~malformed number~");
 	end(story);
 }
 
@@ -398,6 +491,8 @@ int main(void)
 		UNIT_TEST(without_sha1_the_key_of_a_queued_script_does_not_count),
 		UNIT_TEST(large_replies_leave_one_by_one_beside_a_refused_script),
 		UNIT_TEST(numbers_are_written_and_read_as_by_valkey),
+		UNIT_TEST(no_product_wraps),
+		UNIT_TEST(operators_compute_as_in_valkey),
 		UNIT_TEST(a_script_can_test_for_a_function_and_raise_its_own_code),
 		{ NULL, NULL },
 	};
