@@ -27,7 +27,8 @@ bool item_version_read(const char *text, uint64_t *version)
 
 	errno = 0;
 	*version = strtoull(text, &end, 10);
-	return errno == 0 && *end == '\0' && *text >= '0' && *text <= '9' && *version != 0;
+	return errno == 0 && *end == '\0' && *text >= '0' && *text <= '9' && *version != 0 &&
+	       *version != GODWIT_NO_VERSION;
 }
 
 bool item_ttl_read(const char *text, uint64_t *ttl_ms)

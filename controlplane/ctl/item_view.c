@@ -110,7 +110,7 @@ static void print_result_json(struct ctl *ctl, const struct godwit_operation *op
 
 	set_bytes(object, "key", operation->key, operation->key_size);
 	json_object_set_new(object, "status", json_string(item_view_word(result->status)));
-	if (result->version)
+	if (result->version != 0 && result->version != GODWIT_NO_VERSION)
 		json_object_set_new(object, "version", json_integer((json_int_t)result->version));
 	if (result->status == GODWIT_OK && operation->opcode == GODWIT_OP_GET_FLAGS)
 		json_object_set_new(object, "flags", json_integer(result->number));
@@ -182,8 +182,8 @@ static enum ctl_exit fail(struct ctl *ctl, const struct godwit_operation *operat
 	fputs("godwitctl: ", ctl->err);
 	printable_write(operation->key, operation->key_size, "", ctl->err);
 	fprintf(ctl->err, ": %s", godwit_status_text(result->status));
-	if (result->status == GODWIT_VERSION_MISMATCH && result->version)
-		fprintf(ctl->err, ": %" PRIu64, result->version);
+	if (result->status == GODWIT_VERSION_MISMATCH && result->number)
+		fprintf(ctl->err, ": %" PRIu64, (uint64_t)result->number);
 	if (result->status == GODWIT_TOO_LARGE && result->value_size)
 		fprintf(ctl->err, ": at most %zu bytes fit with this key", result->value_size);
 	fputc('\n', ctl->err);

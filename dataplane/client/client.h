@@ -211,4 +211,12 @@ uint64_t client_now_us(struct godwit *client);
 /* Frees a list of values that a blocking call has returned. Accepts NULL. */
 void client_values_free(struct client_value *values);
 
+/* Returns the result of an operation that has failed. Its version is not 0, because a caller may pass
+ * it to a delete, for which 0 means any version.
+ */
+static inline struct godwit_result client_failure(enum godwit_status status)
+{
+	return (struct godwit_result){ .status = status, .version = GODWIT_NO_VERSION };
+}
+
 #endif

@@ -63,7 +63,7 @@ static size_t run(struct godwit *client, describe_operation *describe, const voi
 
 	if (client->is_in_callback) {
 		for (size_t i = 0; i < count; i++)
-			results[i] = (struct godwit_result){ .status = GODWIT_INVALID_ARGUMENT };
+			results[i] = client_failure(GODWIT_INVALID_ARGUMENT);
 		return 0;
 	}
 	client_begin_call(client);
@@ -76,7 +76,7 @@ static size_t run(struct godwit *client, describe_operation *describe, const voi
 		describe(source, i, &operation);
 		status = submit_when_possible(client, &operation, &results[i]);
 		if (status != GODWIT_OK)
-			results[i] = (struct godwit_result){ .status = status };
+			results[i] = client_failure(status);
 	}
 	client_values_free(last_values);
 	while (client->blocked)

@@ -49,7 +49,7 @@ static void keep(void *context, const struct godwit_result *result)
 		if (kept->value)
 			copy->value = memcpy(kept->value, result->value, result->value_size);
 		else
-			*copy = (struct godwit_result){ .status = GODWIT_NO_MEMORY };
+			*copy = client_failure(GODWIT_NO_MEMORY);
 	}
 	STAILQ_INSERT_TAIL(&kept->collector->finished, kept, link);
 	kept->collector->finished_count++;

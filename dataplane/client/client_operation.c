@@ -82,6 +82,22 @@ static bool takes_value(uint8_t opcode)
 	       wire_opcode_rule(opcode)->value_size_max > 0;
 }
 
+/* A write must not be executed without the condition or the expiry that its caller has given. */
+static bool can_keep_version_and_ttl(const struct godwit_operation *wanted)
+{
+	const uint8_t opcode = wire_opcode_of(wanted);
+	const struct wire_opcode_rule *rule = wire_opcode_rule(opcode);
+
+	if (!rule->is_write)
+		return true;
+	if (wanted->ttl_ms != GODWIT_NO_TTL && !(rule->flags_allowed & WIRE_HAS_TTL))
+		return false;
+	if (wanted->version == 0)
+		return opcode != WIRE_CAS;
+	return wanted->version != GODWIT_NO_VERSION &&
+	       (opcode == WIRE_CAS || opcode == WIRE_DELETE || opcode == WIRE_COUNT);
+}
+
 static inline bool is_valid(const struct godwit_operation *wanted)
 {
 	uint8_t opcode = wire_opcode_of(wanted);
@@ -92,7 +108,7 @@ static inline bool is_valid(const struct godwit_operation *wanted)
 		return false;
 	if (wanted->value_size && (!wanted->value || !takes_value(opcode)))
 		return false;
-	return opcode != WIRE_CAS || wanted->version != 0;
+	return can_keep_version_and_ttl(wanted);
 }
 
 #define NUMBERS_SIZE_MAX WIRE_COUNT_INITIAL_SIZE
@@ -130,9 +146,7 @@ static struct wire_request_op wire_view(const struct godwit_operation *wanted, u
 	/* Flags of 0 need not be stored, so that every node knows the operation. */
 	if (has_flags(wanted) && (!rule->stores_value || (uint32_t)wanted->delta != 0))
 		op.flags |= WIRE_CLIENT_FLAGS;
-	/* godwit.h promises that a TOUCH ignores 'version'. */
-	if ((rule->flags_allowed & WIRE_HAS_VERSION) && wanted->version &&
-	    op.opcode != WIRE_TOUCH) {
+	if ((rule->flags_allowed & WIRE_HAS_VERSION) && wanted->version) {
 		op.flags |= WIRE_HAS_VERSION;
 		op.version = wanted->version;
 	}

@@ -59,13 +59,16 @@ extern "C" {
 #define GODWIT_NO_TTL 0u            /* as a ttl_ms: the item never expires */
 #define GODWIT_TTL_NEVER UINT64_MAX /* as a result's ttl_ms: it has no expiry */
 
+/* A result has this version after a write that has failed. No item has it. */
+#define GODWIT_NO_VERSION UINT64_MAX
+
 enum godwit_status {
 	GODWIT_OK = 0,
 
 	/* Answers of the server: the item is unchanged. */
 	GODWIT_NOT_FOUND = 1,        /* no such key, or expired */
-	GODWIT_EXISTS_ALREADY = 2,   /* add: the key is present */
-	GODWIT_VERSION_MISMATCH = 3, /* cas, delete: result.version is the item's */
+	GODWIT_EXISTS_ALREADY = 2,   /* add: result.number is the item's version */
+	GODWIT_VERSION_MISMATCH = 3, /* cas, delete: result.number is the item's version */
 	GODWIT_NOT_A_NUMBER = 4,     /* increment: not a decimal 64-bit number, or an overflow */
 	GODWIT_TOO_LARGE = 5,        /* the value is, or would become, too large: see godwit_info */
 	GODWIT_NO_SPACE = 6,         /* the server's memory is full */
@@ -281,7 +284,8 @@ enum godwit_opcode {
 #define GODWIT_ITEM_HASH (INT64_C(1) << 32)
 
 /* One operation for the batch calls and the asynchronous calls. Leave the fields at 0 that the
- * opcode does not use.
+ * opcode does not use. A write with a version or a ttl_ms that its opcode does not take is
+ * GODWIT_INVALID_ARGUMENT, and so is one with GODWIT_NO_VERSION.
  */
 struct godwit_operation {
 	enum godwit_opcode opcode;
@@ -321,7 +325,11 @@ struct godwit_result {
 	 */
 	const void *value;
 	size_t value_size;
-	uint64_t version; /* the item's, after a write the new one; 0 if there is none */
+	/* The item's, after a write the new one; 0 if a read finds no item. A write that has failed
+	 * and returns no value has GODWIT_NO_VERSION, which godwit_cas() and godwit_delete() refuse.
+	 * So a caller that has not got a lock cannot renew or release that of another holder.
+	 */
+	uint64_t version;
 	int64_t number;   /* INCREMENT: the new number; COUNT: as uint64_t; GET_FLAGS: the client flags */
 	uint64_t ttl_ms;  /* TTL: the time until expiry, or GODWIT_TTL_NEVER */
 };
@@ -356,7 +364,9 @@ GODWIT_API enum godwit_status godwit_replace(struct godwit *client, const void *
 GODWIT_API enum godwit_status godwit_cas(struct godwit *client, const void *key, size_t key_size,
 					 uint64_t version, const void *value, size_t value_size,
 					 uint32_t ttl_ms, struct godwit_result *result);
-/* 'version' 0 deletes any version, otherwise only that one. */
+/* 'version' 0 deletes any version, otherwise only that one. GODWIT_NO_VERSION, which a failed
+ * write gives, is GODWIT_INVALID_ARGUMENT.
+ */
 GODWIT_API enum godwit_status godwit_delete(struct godwit *client, const void *key, size_t key_size,
 					    uint64_t version, struct godwit_result *result);
 /* result->number is the new number. GODWIT_NOT_FOUND if the key is absent. */

@@ -87,7 +87,7 @@ struct fuzz_asking *fuzz_servers_ask(struct fuzz_servers *servers,
 		.key_size = 4 + number % (sizeof(asking->key) - 4),
 		.delta = (int64_t)number,
 		.version = opcode == GODWIT_OP_CAS ? 1 + number : 0,
-		.ttl_ms = number % 3,
+		.ttl_ms = wire_opcode_rule(opcode)->flags_allowed & WIRE_HAS_TTL ? number % 3 : 0,
 	};
 	if (opcode == GODWIT_OP_SET || opcode == GODWIT_OP_ADD || opcode == GODWIT_OP_REPLACE ||
 	    opcode == GODWIT_OP_CAS || opcode == GODWIT_OP_APPEND) {
@@ -629,16 +629,35 @@ void fuzz_servers_change(struct fuzz_servers *servers, uint8_t choice)
 
 /* ---- what is told ---- */
 
+/* A server puts the operation's number into the version of its answer. */
+static void judge_version(const struct fuzz_asking *asking, const struct godwit_result *result)
+{
+	const bool is_conflict = result->status == GODWIT_EXISTS_ALREADY ||
+				 result->status == GODWIT_VERSION_MISMATCH;
+	/* The library tells these without a version: a refused datagram, a value that it has not sent,
+	 * and the last refusal of an operation whose time is over.
+	 */
+	const bool may_lack_version = result->status == GODWIT_BAD_REQUEST ||
+				      result->status == GODWIT_TOO_LARGE ||
+				      is_refusal((uint8_t)result->status);
+
+	if (result->status == GODWIT_OK || result->value ||
+	    !wire_opcode_rule(asking->opcode)->is_write) {
+		FUZZ_CHECK(result->version == asking->number ||
+			   (result->version == 0 && may_lack_version));
+		return;
+	}
+	FUZZ_CHECK(result->number == (is_conflict ? asking->number : 0));
+}
+
 /* An outcome that only a server can give. */
 static void judge_answer(const struct fuzz_asking *asking, const struct godwit_result *result)
 {
-	bool is_whole = result->status == GODWIT_BAD_REQUEST && result->version == 0;
-	bool is_local = result->status == GODWIT_TOO_LARGE && result->version == 0;
-	/* those it waits with are told without more when its time is over */
-	bool is_late = result->version == 0 && is_refusal((uint8_t)result->status);
+	const bool is_local = result->status == GODWIT_TOO_LARGE &&
+			      (result->version == 0 || result->version == GODWIT_NO_VERSION);
 
 	FUZZ_CHECK(is_local || (asking->answers & 1u << result->status));
-	FUZZ_CHECK(is_whole || is_local || is_late || result->version == asking->number);
+	judge_version(asking, result);
 	if (result->status != GODWIT_OK)
 		return;
 	if (wire_opcode_rule(asking->opcode)->returns_value)
@@ -661,6 +680,8 @@ void fuzz_servers_judge(struct fuzz_servers *servers, struct fuzz_asking *asking
 	FUZZ_CHECK(result->status <= GODWIT_UNAVAILABLE ||
 		   result->status == GODWIT_TOO_FEW_COPIES ||
 		   (result->status >= GODWIT_UNKNOWN && result->status <= GODWIT_CLOSED));
+	if (is_write && result->status != GODWIT_OK && !result->value)
+		FUZZ_CHECK(result->version == GODWIT_NO_VERSION);
 	if (asking->was_lied_about)
 		return;
 	FUZZ_CHECK(!is_write || !asking->is_executed || result->status == GODWIT_OK ||

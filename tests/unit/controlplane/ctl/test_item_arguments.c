@@ -102,8 +102,9 @@ static void numbers_are_read_whole(void)
 	CU_ASSERT_FALSE(item_number_read("", &number));
 	CU_ASSERT_FALSE(item_number_read("-", &number));
 	CU_ASSERT_FALSE(item_number_read(" 1", &number));
-	CU_ASSERT_TRUE(item_version_read("18446744073709551615", &version));
-	CU_ASSERT_EQUAL(version, UINT64_MAX);
+	CU_ASSERT_FALSE(item_version_read("18446744073709551615", &version));
+	CU_ASSERT_TRUE(item_version_read("18446744073709551614", &version));
+	CU_ASSERT_EQUAL(version, UINT64_MAX - 1);
 	CU_ASSERT_FALSE(item_version_read("18446744073709551616", &version));
 	CU_ASSERT_FALSE(item_version_read("1 ", &version));
 }

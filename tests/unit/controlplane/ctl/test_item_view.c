@@ -155,12 +155,15 @@ static void failures_go_to_the_error_stream(void)
 	CU_ASSERT_EQUAL(view(CTL_OUTPUT_TABLE, GODWIT_OP_GET, result, false), CTL_NO);
 	CU_ASSERT_STRING_EQUAL(printed, "");
 	CU_ASSERT_STRING_EQUAL(complaint, "godwitctl: key: not found\n");
-	result = (struct godwit_result){ .status = GODWIT_VERSION_MISMATCH, .version = 8 };
+	result = (struct godwit_result){ .status = GODWIT_VERSION_MISMATCH,
+					 .version = GODWIT_NO_VERSION,
+					 .number = 8 };
 	CU_ASSERT_EQUAL(view(CTL_OUTPUT_TABLE, GODWIT_OP_CAS, result, false), CTL_NO);
 	CU_ASSERT_STRING_EQUAL(complaint, "godwitctl: key: the item has another version: 8\n");
 	json = view_json(GODWIT_OP_CAS, result);
 	CU_ASSERT_STRING_EQUAL(json_string_value(json_object_get(json, "status")),
 			       "version_mismatch");
+	CU_ASSERT_PTR_NULL(json_object_get(json, "version"));
 	json_decref(json);
 }
 

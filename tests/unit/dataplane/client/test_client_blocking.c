@@ -84,7 +84,7 @@ static void add_and_replace_ask_for_presence(void)
 	CU_ASSERT_EQUAL(godwit_add(fake->client, "a", 1, "x", 1, 0, NULL), GODWIT_OK);
 	CU_ASSERT_EQUAL(godwit_add(fake->client, "a", 1, "y", 1, 0, &result),
 			GODWIT_EXISTS_ALREADY);
-	CU_ASSERT_NOT_EQUAL(result.version, 0);
+	CU_ASSERT_EQUAL(result.version, GODWIT_NO_VERSION);
 	CU_ASSERT_EQUAL(godwit_replace(fake->client, "a", 1, "z", 1, 0, NULL), GODWIT_OK);
 	CU_ASSERT_EQUAL(godwit_get(fake->client, "a", 1, &result), GODWIT_OK);
 	CU_ASSERT_TRUE(is_value(&result, "z"));
@@ -105,10 +105,43 @@ static void cas_and_delete_compare_versions(void)
 	CU_ASSERT_NOT_EQUAL(result.version, first.version);
 	CU_ASSERT_EQUAL(godwit_cas(fake->client, "a", 1, first.version, "z", 1, 0, &first),
 			GODWIT_VERSION_MISMATCH);
-	CU_ASSERT_EQUAL(first.version, result.version);
+	CU_ASSERT_EQUAL((uint64_t)first.number, result.version);
 	CU_ASSERT_EQUAL(godwit_delete(fake->client, "a", 1, 12345, NULL), GODWIT_VERSION_MISMATCH);
 	CU_ASSERT_EQUAL(godwit_delete(fake->client, "a", 1, result.version, NULL), GODWIT_OK);
 	CU_ASSERT_EQUAL(godwit_delete(fake->client, "a", 1, 0, NULL), GODWIT_NOT_FOUND);
+	fake_server_destroy(fake);
+}
+
+/* Neither a renewal nor a release with the version of 'failed' may be executed. */
+static void expect_no_power_over_lock(struct godwit *client, struct godwit_result failed)
+{
+	CU_ASSERT_EQUAL(godwit_cas(client, "lock", 4, failed.version, "bob", 3, 0, &failed),
+			GODWIT_INVALID_ARGUMENT);
+	CU_ASSERT_EQUAL(godwit_delete(client, "lock", 4, failed.version, NULL),
+			GODWIT_INVALID_ARGUMENT);
+}
+
+static void a_failed_write_gives_no_version_that_frees_a_lock(void)
+{
+	struct fake_server *fake = open_one();
+	struct godwit *client = fake->client;
+	struct godwit_result held, expired, failed;
+
+	CU_ASSERT_EQUAL(godwit_cas(client, "lock", 4, 9, "bob", 3, 0, &expired), GODWIT_NOT_FOUND);
+	CU_ASSERT_EQUAL(godwit_add(client, "lock", 4, "ada", 3, 0, &held), GODWIT_OK);
+	expect_no_power_over_lock(client, expired);
+	CU_ASSERT_EQUAL(godwit_add(client, "lock", 4, "bob", 3, 0, &failed), GODWIT_EXISTS_ALREADY);
+	CU_ASSERT_EQUAL((uint64_t)failed.number, held.version);
+	expect_no_power_over_lock(client, failed);
+	CU_ASSERT_EQUAL(godwit_cas(client, "lock", 4, held.version + 1, "bob", 3, 0, &failed),
+			GODWIT_VERSION_MISMATCH);
+	expect_no_power_over_lock(client, failed);
+	CU_ASSERT_EQUAL(godwit_add(client, "lock", 4, NULL, 3, 0, &failed),
+			GODWIT_INVALID_ARGUMENT);
+	expect_no_power_over_lock(client, failed);
+	CU_ASSERT_EQUAL(godwit_delete(client, "lock", 4, held.version, NULL), GODWIT_OK);
+	CU_ASSERT_EQUAL(godwit_get(client, "lock", 4, &failed), GODWIT_NOT_FOUND);
+	CU_ASSERT_EQUAL(failed.version, 0);
 	fake_server_destroy(fake);
 }
 
@@ -381,6 +414,7 @@ int main(void)
 		UNIT_TEST(get_into_the_callers_buffer),
 		UNIT_TEST(add_and_replace_ask_for_presence),
 		UNIT_TEST(cas_and_delete_compare_versions),
+		UNIT_TEST(a_failed_write_gives_no_version_that_frees_a_lock),
 		UNIT_TEST(increment_counts),
 		UNIT_TEST(append_makes_longer),
 		UNIT_TEST(expiry_is_set_kept_and_cleared),

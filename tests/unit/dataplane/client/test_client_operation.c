@@ -28,7 +28,7 @@ static struct wire_request_op encode(const struct godwit_operation *wanted)
 
 static void fields_are_sent_as_the_opcode_asks(void)
 {
-	struct godwit_operation wanted = { .key = "key", .key_size = 3, .ttl_ms = 9, .version = 8 };
+	struct godwit_operation wanted = { .key = "key", .key_size = 3 };
 	struct wire_request_op op;
 
 	for (int opcode = GODWIT_OP_GET; opcode <= GODWIT_OP_TTL; opcode++) {
@@ -45,13 +45,42 @@ static void fields_are_sent_as_the_opcode_asks(void)
 						 WIRE_HAS_TTL,
 						 0,
 						 0 };
+		const bool is_read = opcode == GODWIT_OP_GET || opcode >= GODWIT_OP_EXISTS;
 
 		wanted.opcode = (enum godwit_opcode)opcode;
+		wanted.ttl_ms = flags[opcode] & WIRE_HAS_TTL || is_read ? 9 : 0;
+		wanted.version = flags[opcode] & WIRE_HAS_VERSION || is_read ? 8 : 0;
 		op = encode(&wanted);
 		CU_ASSERT_EQUAL(op.flags, flags[opcode]);
 		CU_ASSERT_EQUAL(op.ttl_ms, op.flags & WIRE_HAS_TTL ? 9 : 0);
 		CU_ASSERT_EQUAL(op.version, op.flags & WIRE_HAS_VERSION ? 8 : 0);
 		CU_ASSERT_EQUAL(op.value_size, opcode == GODWIT_OP_INCREMENT ? 8 : 0);
+	}
+}
+
+static void a_write_that_would_drop_its_version_or_ttl_is_refused(void)
+{
+	static const struct godwit_operation writes[] = {
+		{ .opcode = GODWIT_OP_SET, .version = 8 },
+		{ .opcode = GODWIT_OP_ADD, .version = 8 },
+		{ .opcode = GODWIT_OP_REPLACE_FLAGS, .version = 8 },
+		{ .opcode = GODWIT_OP_INCREMENT, .version = 8 },
+		{ .opcode = GODWIT_OP_APPEND, .version = 8 },
+		{ .opcode = GODWIT_OP_TOUCH, .version = 8 },
+		{ .opcode = GODWIT_OP_GET_AND_TOUCH, .version = 8 },
+		{ .opcode = GODWIT_OP_COUNT, .version = GODWIT_NO_VERSION },
+		{ .opcode = GODWIT_OP_APPEND, .ttl_ms = 9 },
+		{ .opcode = GODWIT_OP_PREPEND, .ttl_ms = 9 },
+		{ .opcode = GODWIT_OP_DELETE, .ttl_ms = 9 },
+	};
+
+	for (size_t i = 0; i < sizeof(writes) / sizeof(writes[0]); i++) {
+		struct godwit_operation wanted = writes[i];
+		struct client_operation *none = NULL;
+
+		wanted.key = "k";
+		wanted.key_size = 1;
+		CU_ASSERT_EQUAL(client_operation_create(&none, &wanted), GODWIT_INVALID_ARGUMENT);
 	}
 }
 
@@ -198,6 +227,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(fields_are_sent_as_the_opcode_asks),
+		UNIT_TEST(a_write_that_would_drop_its_version_or_ttl_is_refused),
 		UNIT_TEST(never_expiring_is_said_only_where_it_must_be),
 		UNIT_TEST(increments_carry_delta_and_initial),
 		UNIT_TEST(counts_carry_their_direction),
