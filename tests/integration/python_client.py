@@ -7,7 +7,6 @@ import random
 import sys
 import threading
 import time
-import warnings
 
 import godwit
 from godwit import operation
@@ -126,14 +125,27 @@ def coroutines_and_futures(address):
     client.close()
 
 
-def doubtful_arguments(address):
-    """None as a value and a str as several keys have their effect, with a warning that names the caller."""
-    with godwit.Client(address, timeout=20) as client, warnings.catch_warnings(record=True) as warned:
-        warnings.simplefilter("always")
-        client.add("x", None, ttl=60)
-        equal("values", client.get_many("xy"), {"x": b""})
-        equal("deleted", client.delete_many("x"), 1)
-        equal("warnings", [(one.category, one.filename) for one in warned], [(DeprecationWarning, __file__)] * 3)
+def slips(address):
+    """The result of a failed call, or an argument of a wrong type, raises TypeError and changes no item."""
+    with godwit.Client(address, timeout=20) as client:
+        client.set_many({"1": b"one", "2": b"two", "12": b"twelve"})
+        assert client.add("lock", b"ada", ttl=600)
+        keys = ["1", "2", "12", "lock", "absent"]
+        before = [client.get_item(key) for key in keys]
+        refused, missed, version = client.add("lock", b"bob", ttl=600), client.get("absent"), before[0].version
+        calls = [("set", "1", missed), ("add", "absent", missed), ("replace", "1", missed), ("cas", "1", missed, version),
+                 ("append", "1", missed), ("prepend", "1", missed), ("set", "1", b"", True), ("touch", "1", True), ("touch", "1", False)]
+        calls += [("set_many", {"1": b"", "2": missed}, ttl) for ttl in (None, 60, 400 * 86400)]
+        calls += [call for wrong in (refused, True, False) for call in (("delete", "lock", wrong), ("cas", "lock", b"bob", wrong))]
+        calls += [(name, key) for name in ("get_many", "delete_many") for key in ("12", b"12", bytearray(b"12"), "", b"", None)]
+        calls += [("remove_all", delay) for delay in (None, "", [], False, True)]
+        for name, *arguments in calls:
+            raises(TypeError, lambda: getattr(client, name)(*arguments))
+        raises(TypeError, lambda: client.execute([operation.delete("lock", refused)]))
+        raises(godwit.UnavailableError, lambda: client.ping(""))
+        equal("items", [client.get_item(key) for key in keys], before)
+        equal("keys of a dictionary", client.delete_many(client.get_many(("1", "2"))), 2)
+        equal("delete without a version", client.delete("lock"), True)
 
 
 def versions_and_expiry(address):

@@ -45,7 +45,7 @@ expect_every_call() {
 	skip_when_sanitized
 	net_create a
 	lone_node
-	for case in operations memcached_operations versions_and_expiry batches; do
+	for case in operations memcached_operations versions_and_expiry batches slips; do
 		python_client "$@" $case 127.0.0.1 >"$WORK/output" 2>&1 || fail "$case"
 	done
 	node_stop a
@@ -64,13 +64,6 @@ test_calls_for_asyncio_are_coroutines_and_futures() {
 	net_create a
 	lone_node
 	python_client coroutines_and_futures 127.0.0.1 >"$WORK/output" 2>&1 || fail "a call was refused"
-}
-
-test_doubtful_arguments_work_with_a_warning() {
-	skip_when_sanitized
-	net_create a
-	lone_node
-	python_client doubtful_arguments 127.0.0.1 >"$WORK/output" 2>&1 || fail "a call was refused"
 }
 
 test_nothing_fails_while_partitions_move() {

@@ -8,7 +8,7 @@ from godwit.call import Call, call_of
 from godwit.errors import GodwitError
 from godwit.handle import Cluster, Handle, Login, Settings
 from godwit.native import LIBRARY
-from godwit.operation import Item, Key, Operation, Value
+from godwit.operation import ANY_VERSION, Item, Key, Operation, Unchecked, Value
 from godwit.pending import Pending, Work
 
 T = TypeVar("T")
@@ -94,7 +94,7 @@ class AsyncClient:
     def prepend(self, key: Key, value: Value) -> Call[Optional[int]]:
         return self._run(operation.prepend(key, value))
 
-    def delete(self, key: Key, version: Optional[int] = None) -> Call[bool]:
+    def delete(self, key: Key, version: Union[int, Unchecked] = ANY_VERSION) -> Call[bool]:
         return self._run(operation.delete(key, version))
 
     def increment(self, key: Key, delta: int = 1, initial: Optional[int] = None, ttl: Optional[float] = None) -> Call[Optional[int]]:

@@ -5,7 +5,7 @@ from typing import Any, AnyStr, Callable, Iterable, Mapping, Optional, TypeVar, 
 from godwit import batch, operation
 from godwit.errors import GodwitError
 from godwit.handle import Cluster, Handle, Login, Settings
-from godwit.operation import Item, Key, Operation, Value
+from godwit.operation import ANY_VERSION, Item, Key, Operation, Unchecked, Value
 
 T = TypeVar("T")
 
@@ -64,8 +64,8 @@ class Client:
         return self._run(operation.get_item(key, with_flags))
 
     def get_and_touch(self, key: Key, ttl: Optional[float]) -> Optional[bytes]:
-        """The value, which from now on lives for 'ttl' seconds; None if there is no such key. A node whose memory is full gives the
-        value and leaves its time to live as it is. The item gets a new version; get_item_and_touch() returns it."""
+        """The value, which from now on lives for 'ttl' seconds; None if there is no such key. The item gets a new version;
+        get_item_and_touch() returns it. Like touch(), it raises NoSpaceError if a full node has no room for an item's first TTL."""
         return self._run(operation.get_and_touch(key, ttl))
 
     def get_item_and_touch(self, key: Key, ttl: Optional[float]) -> Optional[Item]:
@@ -101,10 +101,10 @@ class Client:
         """Adds bytes at the beginning of a value. Returns the new version; None if there is no such key."""
         return self._run(operation.prepend(key, value))
 
-    def delete(self, key: Key, version: Optional[int] = None) -> bool:
+    def delete(self, key: Key, version: Union[int, Unchecked] = ANY_VERSION) -> bool:
         """Deletes a key, or only this version of its item. Returns whether it did.
 
-        With version=None it deletes any version, so do not pass it the result of add() or cas() without checking that."""
+        Without 'version' it deletes any version. None, which a refused add() or cas() returns, raises TypeError."""
         return self._run(operation.delete(key, version))
 
     def increment(self, key: Key, delta: int = 1, initial: Optional[int] = None, ttl: Optional[float] = None) -> Optional[int]:

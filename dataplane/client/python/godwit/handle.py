@@ -74,7 +74,7 @@ class Cluster:
         self.servers = servers if isinstance(servers, str) else ",".join(servers)
         if "@" in self.servers:  # The text of an error must not have the password of a URL.
             raise error_of(Status.INVALID_ARGUMENT, "connect to a URL")
-        if login:
+        if login is not None:
             check_type(isinstance(login, Login), "login is a godwit.Login", login)
             self.tls = native.load_tls()
             if self.tls.godwit_tls_create(ctypes.byref(self.security), ctypes.byref(login.encode())) != Status.OK:
@@ -117,6 +117,7 @@ class Handle:
                                  pending_max=settings.pending_max)
         if settings.local_address:
             options.local_address = encode_address("local_address", settings.local_address)
+        check_seconds("connect_timeout", connect_timeout)
         if connect_timeout:
             options.connect_timeout_ms = milliseconds("connect_timeout", connect_timeout)
         else:
@@ -157,13 +158,15 @@ class Handle:
     def ping(self, server: Optional[str]) -> float:
         """Seconds of a round trip."""
         microseconds = ctypes.c_uint64()
-        status = LIBRARY.godwit_ping(self.pointer, encode_address("server", server) if server else None, ctypes.byref(microseconds))
+        address = None if server is None else encode_address("server", server)
+        status = LIBRARY.godwit_ping(self.pointer, address, ctypes.byref(microseconds))
         if status != Status.OK:
             raise error_of(status, f"ping {server or 'a node'}")
         return microseconds.value / 1e6
 
     def remove_all(self, delay: float) -> None:
         """Removes all items of the cluster, at once or in so many seconds."""
+        check_seconds("delay", delay)
         self.run(exists("any"))  # waits for the partition map, if the handle is new
         status = LIBRARY.godwit_remove_all(self.pointer, encode_ttl(delay) if delay else 0)
         if status != Status.OK:

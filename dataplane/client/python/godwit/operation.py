@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Operations as values: what they take, and what their results mean. Client and AsyncClient have a method for each."""
 import ctypes
+import enum
 import math
-import sys
-import warnings
 from typing import Any, AnyStr, Callable, Generic, Iterable, Mapping, NamedTuple, Optional, TypeVar, Union
 
 from godwit import native
@@ -13,11 +12,19 @@ from godwit.native import Opcode, Status
 T = TypeVar("T")
 Key = Union[str, bytes]
 Value = Union[bytes, bytearray, memoryview]
-VERSIONS = (1, 2**64 - 1)
+VERSIONS = (1, native.NO_VERSION - 1)
 NUMBERS = (-2**63, 2**63 - 1)
 COUNTS = (0, 2**64 - 1)
 FLAGS = (0, 2**32 - 1)
 TAKE_A_VALUE = frozenset((Opcode.SET, Opcode.ADD, Opcode.REPLACE, Opcode.CAS, Opcode.APPEND, Opcode.PREPEND))
+
+
+class Unchecked(enum.Enum):
+    """The default version of delete(). None cannot serve for that, because a refused add() or cas() returns None."""
+    ANY_VERSION = enum.auto()
+
+
+ANY_VERSION = Unchecked.ANY_VERSION
 
 
 class Item(NamedTuple):
@@ -34,20 +41,12 @@ def check_type(is_right: bool, rule: str, argument: object) -> None:
 
 
 def check_seconds(name: str, seconds: object) -> None:
-    check_type(hasattr(seconds, "__float__"), f"{name} is a number of seconds", seconds)
-
-
-def _warn(text: str) -> None:
-    """Tells the package's caller of an argument that is likely a mistake. It is no error, because programs rely on its effect."""
-    frame, level = sys._getframe(), 1
-    while frame.f_back and frame.f_globals.get("__package__") == __package__:
-        frame, level = frame.f_back, level + 1
-    warnings.warn(text, DeprecationWarning, level)
+    check_type(hasattr(seconds, "__float__") and not isinstance(seconds, bool), f"{name} is a number of seconds", seconds)
 
 
 def list_keys(keys: Iterable[T]) -> list[T]:
-    if isinstance(keys, str):
-        _warn("each letter of a str is taken as a key; pass a list of keys")
+    """Refuses a single key, whose letters would otherwise be taken for keys."""
+    check_type(not isinstance(keys, (str, bytes, bytearray, memoryview)), "keys are a list, such as [key]", keys)
     return list(keys)
 
 
@@ -78,10 +77,12 @@ def encode_key(key: Key) -> bytes:
     return data
 
 
-def encode_value(value: Value) -> bytes:
+def encode_value(value: Optional[Value]) -> bytes:
     """The value's bytes; there is no guess at how other types should be stored."""
     if isinstance(value, bytes):
         return value
+    if value is None:
+        raise TypeError('a value is bytes, not None; check whether the call that gave it has found an item, or pass b"" for no bytes')
     if not isinstance(value, (bytearray, memoryview)):
         raise TypeError(f"a value is bytes, not {type(value).__name__}; encode it first, for example with str(value).encode()")
     return bytes(value)
@@ -114,6 +115,10 @@ def checked(name: str, number: int, least: int, most: int) -> int:
 
 
 def _checked_version(version: int) -> int:
+    """Refuses the results that are no version: None of a refused write, and True or False of touch() and exists()."""
+    if version is None or isinstance(version, bool):
+        raise TypeError(f"a version is an integer, not {version}; pass that of get_item(), or of a write that has succeeded. "
+                        "To delete any version, leave the argument out")
     return checked("a version", version, *VERSIONS)
 
 
@@ -127,11 +132,9 @@ class Operation(Generic[T]):
         self.read = read
         self.refusal = refusal
         self.native = native.Operation(opcode, data, len(data))
-        if value is not None:
+        if value is not None or opcode in TAKE_A_VALUE:
             self.native.value = data = encode_value(value)
             self.native.value_size = len(data)
-        elif opcode in TAKE_A_VALUE:
-            _warn('None is stored as an empty value; pass b""')
         if version:
             self.native.version = version
         if flags is not None:
@@ -148,8 +151,6 @@ class Operation(Generic[T]):
             return self.read(result)
         if status <= Status.VERSION_MISMATCH:
             return self.refusal
-        if status == Status.NO_SPACE and result.value:  # get_and_touch() on a full node
-            return self.read(result)
         raise error_of(status, self.name(), key=self.key)
 
     def name(self) -> str:
@@ -239,8 +240,8 @@ def prepend(key: Key, value: Value) -> Operation[Optional[int]]:
     return Operation(Opcode.PREPEND, key, _version, None, value=value)
 
 
-def delete(key: Key, version: Optional[int] = None) -> Operation[bool]:
-    return Operation(Opcode.DELETE, key, _done, False, version=0 if version is None else _checked_version(version))
+def delete(key: Key, version: Union[int, Unchecked] = ANY_VERSION) -> Operation[bool]:
+    return Operation(Opcode.DELETE, key, _done, False, version=0 if isinstance(version, Unchecked) else _checked_version(version))
 
 
 def _with_numbers(wanted: Operation[T], delta: int, initial: Optional[int], initials: tuple[int, int]) -> Operation[T]:

@@ -68,7 +68,8 @@ class Clients(unittest.TestCase):
                                      ("set_many", [("k", b"")]), ("set_many", {"k": 1}), ("set_many", {"k": b""}, "60")):
                 with self.subTest(name), self.assertRaisesRegex(TypeError, " (is|are) .*, not "):
                     getattr(client, name)(*arguments)
-        for options in {"timeout": None}, {"local_address": ("127.0.0.1", 0)}, {"login": "secret"}:
+        for options in ({"timeout": None}, {"local_address": ("127.0.0.1", 0)}, {"login": "secret"}, {"login": ""},
+                        {"connect_timeout": None}):
             with self.subTest(options), self.assertRaisesRegex(TypeError, " is .*, not "):
                 godwit.Client(self.address, **options)
 

@@ -28,6 +28,7 @@ def expressions():
     yield "GODWIT_KEY_SIZE_MAX", native.KEY_SIZE_MAX
     yield "GODWIT_OP_TTL_SECONDS", native.OP_TTL_SECONDS
     yield "GODWIT_TTL_MS_MAX", 1000 * native.TTL_SECONDS_MAX
+    yield "GODWIT_NO_VERSION", native.NO_VERSION
     yield "GODWIT_TTL_NEVER", native.TTL_NEVER
 
 

@@ -38,9 +38,9 @@ class Arguments(unittest.TestCase):
         every_byte = bytes(range(256))
         for value in (every_byte, bytearray(every_byte), memoryview(every_byte)):
             self.assertEqual(operation.encode_value(value), every_byte)
-        for value in ("text", 7, None, [1]):
+        for value in ("text", 7, [1]):
             with self.subTest(value), self.assertRaisesRegex(TypeError, "a value is bytes.*encode it first"):
-                operation.set("k", value) if value is not None else operation.encode_value(value)
+                operation.set("k", value)
 
     def test_bytes_of_all_values_are_passed_on(self):
         wanted = operation.set(b"a\0b", b"\0\xff\0", ttl=1.5).native
@@ -62,7 +62,7 @@ class Arguments(unittest.TestCase):
     def test_numbers_that_do_not_fit_are_refused(self):
         self.assertEqual(operation.increment("k", -2**63, initial=2**63 - 1).native.delta, -2**63)
         for make in (lambda: operation.increment("k", 2**63), lambda: operation.increment("k", 1, -2**63 - 1),
-                     lambda: operation.cas("k", b"", 0), lambda: operation.cas("k", b"", 2**64), lambda: operation.delete("k", 0)):
+                     lambda: operation.cas("k", b"", 0), lambda: operation.cas("k", b"", 2**64 - 1), lambda: operation.delete("k", 0)):
             with self.assertRaisesRegex(ValueError, "is -?[0-9]+ to [0-9]+, not"):
                 make()
         self.assertEqual(operation.count("k", initial=2**64 - 1).native.initial, -1)
@@ -99,8 +99,10 @@ class Outcomes(unittest.TestCase):
                 (operation.exists("k"), Status.NOT_FOUND, False)):
             self.assertIs(wanted.outcome(result(status, version=9)), expected)
 
-    def test_a_full_node_still_gives_the_value_to_touch(self):
-        self.assertEqual(operation.get_and_touch("k", 5).outcome(result(Status.NO_SPACE, b"v")), b"v")
+    def test_a_ttl_that_a_full_node_refuses_is_an_error_although_the_value_comes(self):
+        for make in operation.get_and_touch, operation.get_item_and_touch:
+            with self.subTest(make.__name__), self.assertRaises(godwit.NoSpaceError):
+                make("k", 5).outcome(result(Status.NO_SPACE, b"v"))
         with self.assertRaises(godwit.NoSpaceError):
             operation.set("k", b"v").outcome(result(Status.NO_SPACE))
 

@@ -8,7 +8,6 @@ import pickle
 import socket
 import traceback
 import unittest
-import warnings
 from unittest import mock
 
 import unit
@@ -125,12 +124,11 @@ class Secrets(unittest.TestCase):
             godwit.Client(servers)
         self.assertNotIn(SECRET, texts_of(caught.exception))
 
-    def test_warnings(self):
-        with warnings.catch_warnings(record=True) as caught:
-            warnings.simplefilter("always")
-            operation.set(KEY, None)
-            operation.list_keys(KEY)
-        self.assertEqual([SECRET in str(warning) for warning in caught], [False, False])
+    def test_a_key_in_place_of_a_list_or_with_no_value(self):
+        for call in lambda: operation.set(KEY, None), lambda: operation.list_keys(KEY), lambda: operation.delete(KEY, None):
+            with self.assertRaises(TypeError) as caught:
+                call()
+            self.assertNotIn(SECRET, texts_of(caught.exception))
 
 
 if __name__ == "__main__":
