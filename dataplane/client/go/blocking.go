@@ -53,6 +53,9 @@ func (c *Client) RemoveAll(ctx context.Context, delay time.Duration) error {
 	if delay < 0 || delay > math.MaxUint32*time.Millisecond {
 		return invalid(name, "", "the delay is 0 to 49 days, not %v", delay)
 	}
+	if isUnitMissing(delay) {
+		return invalid(name, "", "a delay is at least 1ms, not %v; give it a unit, as in 60 * time.Second", delay)
+	}
 	return c.block(ctx, name, true, func(native *C.struct_godwit) error {
 		code := C.godwit_remove_all(native, C.uint32_t(milliseconds(delay)))
 		if code == C.GODWIT_OK {

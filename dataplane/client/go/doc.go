@@ -9,8 +9,8 @@
 //
 // A key has 1 to 250 bytes. A value has at most 1 MB, unless the cluster allows more. A call does
 // not use its arguments after it has returned, and the values that it returns belong to the
-// caller. A TTL is rounded up to milliseconds, or to seconds beyond 49 days. NoTTL means that the
-// item never expires.
+// caller. A TTL is at least 1 ms, and is rounded up to milliseconds, or to seconds beyond 49 days.
+// NoTTL means that the item never expires.
 //
 // # Outcomes
 //

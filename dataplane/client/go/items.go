@@ -30,14 +30,9 @@ func (c *Client) GetAndTouch(ctx context.Context, key string, ttl time.Duration)
 	return result.Item, err
 }
 
-// write returns no version with an error. A caller could otherwise take the version of another
-// holder's lock for its own.
 func (c *Client) write(ctx context.Context, op Op) (version uint64, err error) {
 	result, err := c.Do(ctx, op)
-	if err != nil {
-		return 0, err
-	}
-	return result.Version, nil
+	return result.Version, err
 }
 
 // Set stores a value, and returns the item's new version. Like Add, Replace and CompareAndSwap, it

@@ -60,6 +60,21 @@ func TestVersionsAndFlags(t *testing.T) {
 	is(t, errorOf(c.CompareAndSwap(ctx, "k", first, nil, 0)), godwit.ErrNotFound)
 }
 
+func TestAFailedWriteGivesNoVersionThatFreesALock(t *testing.T) {
+	c := open(t, godwit.Options{})
+	held := must(c.Add(ctx, "lock", nil, time.Hour))
+	for _, op := range []godwit.Op{
+		{Kind: godwit.OpAdd, Key: "lock"},
+		{Kind: godwit.OpCompareAndSwap, Key: "lock", Version: held + 1},
+		{Kind: godwit.OpCompareAndDelete, Key: "lock", Version: held + 1},
+	} {
+		result, err := c.Do(ctx, op)
+		equal(t, result, godwit.Result{Err: err})
+		is(t, c.CompareAndDelete(ctx, "lock", result.Version), godwit.ErrInvalid)
+	}
+	is(t, c.CompareAndDelete(ctx, "lock", held), nil)
+}
+
 func TestTTLs(t *testing.T) {
 	c := open(t, godwit.Options{})
 	for _, ttl := range []time.Duration{godwit.NoTTL, time.Hour, 100 * 24 * time.Hour, godwit.MaxTTL} {
@@ -68,7 +83,7 @@ func TestTTLs(t *testing.T) {
 	}
 	must(c.Touch(ctx, "k", godwit.NoTTL))
 	equal(t, must(c.TTL(ctx, "k")), godwit.NoTTL)
-	must(c.Touch(ctx, "k", time.Nanosecond))
+	must(c.Touch(ctx, "k", time.Millisecond))
 	waitUntil(t, "the item has expired", func() bool {
 		ttl, err := c.TTL(ctx, "k")
 		if err == nil && ttl == godwit.NoTTL {
@@ -147,6 +162,7 @@ func TestWrongOperationsChangeNothing(t *testing.T) {
 		"not 0":            {Kind: godwit.OpSet},
 		"not 251":          {Kind: godwit.OpSet, Key: strings.Repeat("k", 251)},
 		"not -1ns":         {Kind: godwit.OpSet, Key: "k", TTL: -1},
+		"not 60ns":         {Kind: godwit.OpSet, Key: "k", TTL: 60},
 		"136 years":        {Kind: godwit.OpSet, Key: "k", TTL: math.MaxInt64},
 		"takes no Version": {Kind: godwit.OpDelete, Key: "k", Version: 1},
 		"takes no TTL":     {Kind: godwit.OpIncrement, Key: "k", TTL: time.Second},
@@ -154,7 +170,7 @@ func TestWrongOperationsChangeNothing(t *testing.T) {
 		"takes no Flags":   {Kind: godwit.OpAppend, Key: "k", Flags: 1},
 		"takes no Initial": {Kind: godwit.OpCount, Key: "k", Initial: 1},
 		"version 0":        {Kind: godwit.OpCompareAndDelete, Key: "k"},
-		"TTL or KeepTTL":   {Kind: godwit.OpCompareAndSwap, Key: "k", Version: version, TTL: 1, KeepTTL: true},
+		"TTL or KeepTTL":   {Kind: godwit.OpCompareAndSwap, Key: "k", Version: version, TTL: time.Second, KeepTTL: true},
 	} {
 		_, err := c.Do(ctx, op)
 		is(t, err, godwit.ErrInvalid)
@@ -164,6 +180,7 @@ func TestWrongOperationsChangeNothing(t *testing.T) {
 	}
 	is(t, c.Delete(nil, "k"), godwit.ErrInvalid)
 	is(t, c.RemoveAll(ctx, -1), godwit.ErrInvalid)
+	is(t, c.RemoveAll(ctx, 60), godwit.ErrInvalid)
 	is(t, errorOf(c.Ping(ctx, "1.2.3.4:port")), godwit.ErrInvalid)
 	equal(t, must(c.GetItem(ctx, "k")).Version, version)
 

@@ -71,7 +71,8 @@ type Item struct {
 	Flags uint32
 }
 
-// Result is the outcome of an Op. After a write, Version is the item's new version.
+// Result is the outcome of an Op. After a write, Version is the item's new version. With an error
+// all other fields are zero, except for the Item that GetAndTouch returns with ErrNoSpace.
 type Result struct {
 	Item
 	Number int64         // Number is a counter's new value. Convert that of a count to uint64.
@@ -160,10 +161,12 @@ func (op *Op) check() error {
 		return wrong("this operation takes no %s", fieldNames[bits.TrailingZeros8(uint8(extra))])
 	case op.TTL < 0 || op.TTL > MaxTTL:
 		return wrong("a TTL is positive and at most 136 years, or NoTTL, but not %v", op.TTL)
+	case isUnitMissing(op.TTL):
+		return wrong("a TTL is at least 1ms, not %v; give it a unit, as in 60 * time.Second", op.TTL)
 	case op.KeepTTL && op.TTL != 0:
 		return wrong("give either TTL or KeepTTL")
-	case takes&hasVersion != 0 && op.Version == 0:
-		return wrong("no item has version 0; pass the version that a read or a write has returned")
+	case takes&hasVersion != 0 && (op.Version == 0 || op.Version == C.GODWIT_NO_VERSION):
+		return wrong("no item has version %d; pass the version that a read or a write has returned", op.Version)
 	}
 	return nil
 }
@@ -181,6 +184,9 @@ func (op *Op) encode() (opcode uint32, delta int64) {
 
 // decode copies the result of an operation out of the library's memory. It leaves Err unset.
 func decode(kind Kind, native *C.struct_godwit_result) (result Result) {
+	if native.status != C.GODWIT_OK && native.value == nil {
+		return result
+	}
 	result.Version = uint64(native.version)
 	if native.value != nil {
 		result.Value = C.GoBytes(native.value, C.int(native.value_size))
@@ -188,7 +194,7 @@ func decode(kind Kind, native *C.struct_godwit_result) (result Result) {
 	} else {
 		result.Number = int64(native.number)
 	}
-	if kind == OpTTL && native.status == C.GODWIT_OK && native.ttl_ms != math.MaxUint64 {
+	if kind == OpTTL && native.ttl_ms != math.MaxUint64 {
 		result.TTL = time.Duration(native.ttl_ms) * time.Millisecond
 		if result.TTL == NoTTL { // The item is in its last millisecond.
 			result.TTL = time.Millisecond
@@ -196,6 +202,10 @@ func decode(kind Kind, native *C.struct_godwit_result) (result Result) {
 	}
 	return result
 }
+
+// isUnitMissing reports whether a duration is shorter than the library can tell. A plain number
+// such as 60 compiles as a duration, but counts nanoseconds.
+func isUnitMissing(duration time.Duration) bool { return duration > 0 && duration < time.Millisecond }
 
 // milliseconds rounds up, so that a short time does not become 0, which means no limit or a default.
 func milliseconds(duration time.Duration) uint64 {
