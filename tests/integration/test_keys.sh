@@ -24,7 +24,10 @@ test_what_was_exported_can_be_imported() {
 	ctl a set short-lived soon --ttl 1h >"$WORK/output"
 	ctl a export >"$WORK/items" 2>"$WORK/said"
 	expect_equal "said" "$(cat "$WORK/said")" "5 items exported"
-	expect_equal "keys" "$(ctl a keys | wc -l)" 6 # one has a line break
+	expect_equal "keys" "$(ctl a keys -o json | wc -l)" 5
+	expect_equal "keys that fit a line" "$(ctl a keys 2>/dev/null | sort | xargs)" "empty large plain short-lived"
+	expect_equal "exit code for a key with a line break" "$(code_of ctl a keys)" 5
+	expect_match "message" "$(cat "$WORK/output")" 'lacks 1 of 5 keys.*-o json'
 	expect_equal "counted" "$(ctl a count)" 5
 	expect_equal "counted by prefix" "$(ctl a count li)" 1
 	node_stop a

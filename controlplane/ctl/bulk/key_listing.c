@@ -18,15 +18,39 @@
 /* After so long another member is asked, because this one may be cut off. */
 #define TURN_MS 2000u
 
+/* An empty shell variable must not select all keys, and an option that has lost its value to one
+ * must not become a prefix that selects none.
+ */
+static enum ctl_exit read_prefix(struct ctl *ctl, int argc, char **argv, const char **prefix)
+{
+	const bool has_dashes = argc > 1 && strcmp(argv[1], "--") == 0;
+	const int at = has_dashes ? 2 : 1;
+
+	*prefix = argc > at ? argv[at] : "";
+	if (!has_dashes && strncmp(*prefix, "--", 2) == 0)
+		return command_usage(ctl,
+				     "%s is no option of this command, or lacks its value; put a "
+				     "prefix that looks like an option after '--'",
+				     *prefix);
+	if (argc > at + 1)
+		return command_usage(ctl, "unexpected argument '%s'", argv[at + 1]);
+	if (argc > 1 && **prefix == '\0')
+		return command_usage(ctl, "the prefix is empty; for all keys, leave it out");
+	if (strlen(*prefix) > GODWIT_KEY_SIZE_MAX)
+		return command_usage(ctl, "a key has at most %d bytes", GODWIT_KEY_SIZE_MAX);
+	return CTL_OK;
+}
+
 enum ctl_exit key_listing_open(struct key_listing *listing, struct ctl *ctl, int argc, char **argv,
 			       enum key_listing_form form)
 {
+	const char *prefix;
+	const enum ctl_exit code = read_prefix(ctl, argc, argv, &prefix);
+
 	*listing = (struct key_listing){ .ctl = ctl, .form = form };
-	if (argc > 2)
-		return command_usage(ctl, "unexpected argument '%s'", argv[2]);
-	if (argc == 2 && strlen(argv[1]) > GODWIT_KEY_SIZE_MAX)
-		return command_usage(ctl, "a key has at most %d bytes", GODWIT_KEY_SIZE_MAX);
-	listing->prefix = evhttp_uriencode(argc == 2 ? argv[1] : "", -1, 0);
+	if (code != CTL_OK)
+		return code;
+	listing->prefix = evhttp_uriencode(prefix, -1, 0);
 	return listing->prefix ? CTL_OK : command_fail(ctl, CTL_ERROR, "out of memory");
 }
 

@@ -291,7 +291,7 @@ static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
 	json_int_t partition = 0;
 	enum ctl_exit code;
 
-	if (from && !command_read_partition(from, &partition))
+	if (from && (!command_read_partition(from, &partition) || partition > UINT32_MAX))
 		return command_usage(ctl, "--from-partition %s: expected a number", from);
 	code = key_listing_open(&listing, ctl, argc, argv, KEY_LISTING_PACKED);
 	if (from)

@@ -13,11 +13,18 @@
 
 /* ---- keys and count ---- */
 
-static void print_key(struct ctl *ctl, const json_t *key, bool is_exact)
+/* Returns false, and prints nothing, for an exact key with a line break. A program that reads the
+ * lines would take it for two other keys.
+ */
+static bool print_key(struct ctl *ctl, const json_t *key, bool is_exact)
 {
 	size_t size = 0;
 	char *bytes = json_bytes_get(key, "key", &size);
 
+	if (ctl->output != CTL_OUTPUT_JSON && is_exact && bytes && memchr(bytes, '\n', size)) {
+		free(bytes);
+		return false;
+	}
 	if (ctl->output == CTL_OUTPUT_JSON)
 		json_dumpf(key, ctl->out, JSON_COMPACT);
 	else if (bytes && is_exact)
@@ -26,6 +33,7 @@ static void print_key(struct ctl *ctl, const json_t *key, bool is_exact)
 		printable_write(bytes, size, "", ctl->out);
 	fputc('\n', ctl->out);
 	free(bytes);
+	return true;
 }
 
 /* Explains an empty result to somebody who has given a pattern, as Redis takes them. */
@@ -45,14 +53,19 @@ static enum ctl_exit run_keys(struct ctl *ctl, int argc, char **argv)
 	struct key_listing listing;
 	enum ctl_exit code = key_listing_open(&listing, ctl, argc, argv, KEY_LISTING_KEYS);
 	const json_t *key;
-	size_t i, count = 0;
+	size_t i, count = 0, left_out = 0;
 
 	while (key_listing_next(&listing, &code)) {
 		count += json_array_size(json_object_get(listing.page, "keys"));
-		json_array_foreach(json_object_get(listing.page, "keys"), i, key)
-			print_key(ctl, key, ctl->is_redirected);
+		json_array_foreach(json_object_get(listing.page, "keys"), i, key) left_out +=
+			!print_key(ctl, key, ctl->is_redirected);
 	}
 	key_listing_close(&listing);
+	if (code == CTL_OK && left_out > 0)
+		return command_fail(ctl, CTL_ERROR,
+				    "the list lacks %zu of %zu keys, because they contain a line "
+				    "break; -o json lists all",
+				    left_out, count);
 	if (code == CTL_OK && count == 0)
 		explain_no_keys(ctl, argc, argv);
 	return code;

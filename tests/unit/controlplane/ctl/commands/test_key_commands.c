@@ -77,6 +77,46 @@ static void a_list_that_ends_early_is_a_failure(void)
 	ctl_run_fini(&run);
 }
 
+static void an_empty_variable_selects_neither_all_keys_nor_none(void)
+{
+	static const struct fake_step nothing[] = { { 0 } };
+	const char *const *const lines[] = {
+		CTL_WORDS("keys", ""),
+		CTL_WORDS("keys", "--"),
+		CTL_WORDS("keys", "--", ""),
+		CTL_WORDS("count", ""),
+		CTL_WORDS("largest", ""),
+		CTL_WORDS("export", ""),
+		CTL_WORDS("export", "--from-partition"),
+		CTL_WORDS("export", "--prefix=user:"),
+		CTL_WORDS("export", "--from-partition", "4294967296"),
+	};
+	struct ctl_run run;
+
+	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+		ctl_run_steps(&run, nothing, lines[i]);
+		CU_ASSERT_EQUAL(run.code, CTL_USAGE);
+		CU_ASSERT_STRING_EQUAL(run.out, "");
+		ctl_run_fini(&run);
+	}
+}
+
+static void a_prefix_that_looks_like_an_option_stands_behind_two_dashes(void)
+{
+	static const struct fake_step steps[] = {
+		{ .request = "GET /v1/keys?prefix=--wide&count=1",
+		  .status = 200,
+		  .reply = "{\"count\": 2, \"next\": null}" },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("count", "--", "--wide"));
+	CU_ASSERT_EQUAL(run.code, CTL_OK);
+	CU_ASSERT_STRING_EQUAL(run.out, "2\n");
+	ctl_run_fini(&run);
+}
+
 static void a_partition_that_nobody_serves_is_not_waited_for_without_end(void)
 {
 	static const struct fake_step steps[] = {
@@ -102,6 +142,8 @@ int main(void)
 		UNIT_TEST(keys_come_page_by_page_and_steer_no_terminal),
 		UNIT_TEST(counts_are_added_up),
 		UNIT_TEST(a_list_that_ends_early_is_a_failure),
+		UNIT_TEST(an_empty_variable_selects_neither_all_keys_nor_none),
+		UNIT_TEST(a_prefix_that_looks_like_an_option_stands_behind_two_dashes),
 		UNIT_TEST(a_partition_that_nobody_serves_is_not_waited_for_without_end),
 		{ NULL, NULL },
 	};
