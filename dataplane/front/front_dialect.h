@@ -678,6 +678,9 @@ bool front_slot_is_key_queue_empty(const struct front_session *session, const ui
 void front_slot_queue(struct front_session *session, const uint8_t *key, uint32_t key_size,
 		      enum front_use use);
 
+/* Whether a slot whose turn has come should fail at once; see proxy_has_waited_in_vain(). */
+bool front_slot_has_waited_in_vain(const struct front_slot *slot);
+
 /* Removes the slot from its key queue, and starts the younger slots that waited for it. */
 void front_slot_leave_key_queue(struct front_slot *slot);
 

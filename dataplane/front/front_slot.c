@@ -148,6 +148,7 @@ static bool follow(const struct front_slot *older, struct front_slot *slot, uint
 static void begin_waiting(struct front_session *session, struct front_slot *slot)
 {
 	slot->is_waiting = true;
+	slot->request.kept_ms = front_now_ms(session->host);
 	session->waiting_count++;
 	session->host->waiting_count++;
 }
@@ -233,6 +234,13 @@ bool front_slot_is_key_queue_empty(const struct front_session *session, const ui
 	return !*find_key_queue(session, core_key_hash(session->host->core->shared, key, key_size));
 }
 
+bool front_slot_has_waited_in_vain(const struct front_slot *slot)
+{
+	const struct front_session *session = slot->request.caller;
+
+	return proxy_has_waited_in_vain(session->host->proxy, slot->hash, slot->request.kept_ms);
+}
+
 /* Lets a queued slot start if the older ones allow that, and returns whether they do. */
 static bool start_queued(struct front_session *session, struct front_slot *slot)
 {
@@ -259,6 +267,7 @@ void front_slot_queue(struct front_session *session, const uint8_t *key, uint32_
 	slot->repeats_key = is_read(use) && note_read(session, *link, hash);
 	join_key_queue(link, slot, hash, use);
 	slot->is_waiting = true;
+	slot->request.kept_ms = front_now_ms(session->host);
 	start_queued(session, slot);
 }
 
@@ -271,7 +280,8 @@ static __rte_noinline void let_go(struct front_session *session, struct front_sl
 			continue;
 		}
 		if (may_start(slot))
-			proxy_ask_kept(session->host->proxy, &slot->request);
+			proxy_ask_kept(session->host->proxy, &slot->request,
+				       front_slot_has_waited_in_vain(slot));
 		else if (!follow(slot->older, slot, slot->hash, NULL))
 			return;
 		slot->is_waiting = false;

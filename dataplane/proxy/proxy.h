@@ -162,7 +162,11 @@ struct proxy_request {
 	 * one.
 	 */
 	uint64_t token;
-	uint64_t due_ms;
+	union {
+		uint64_t due_ms;
+		/* Until the request starts, the caller may note here since when it has waited. */
+		uint64_t kept_ms;
+	};
 	/* This is the latest time to which replies of the key's owner can extend 'deadline_ms'. */
 	uint64_t end_ms;
 	/* The request is given up at this time, unless its owner shows that it is alive. */
@@ -202,10 +206,16 @@ bool proxy_fits(const struct proxy *proxy, const struct wire_request_op *op);
 bool proxy_keep(struct proxy *proxy, struct proxy_request *request,
 		const struct wire_request_op *op);
 
-/* Starts a request that proxy_keep() has copied. Its deadline counts from now. It may be called
- * within proxy_request_done.
+/* Starts a request that proxy_keep() has copied. Its deadline counts from now. If 'is_in_vain', it
+ * is not sent, and soon ends as PROXY_NOT_APPLIED. It may be called within proxy_request_done.
  */
-void proxy_ask_kept(struct proxy *proxy, struct proxy_request *request);
+void proxy_ask_kept(struct proxy *proxy, struct proxy_request *request, bool is_in_vain);
+
+/* Whether a command that has waited behind others since 'since_ms' would have timed out if it had
+ * been sent then, because another request to its key's owner has. Such a command should fail at
+ * once, or an ordered pipeline would wait the whole timeout for each of its commands.
+ */
+bool proxy_has_waited_in_vain(const struct proxy *proxy, uint32_t hash, uint64_t since_ms);
 
 /* Makes a request by copying the operation into an unsent datagram. It must pass proxy_fits(), and
  * 'hash' is core_key_hash() of its key. Returns false if no datagram is free.

@@ -72,6 +72,15 @@ bool proxy_is_late(const struct proxy *proxy, const struct proxy_request *reques
 	       (deadline_ms == 0 || at_ms >= extended_deadline_ms(proxy, request));
 }
 
+bool proxy_has_waited_in_vain(const struct proxy *proxy, uint32_t hash, uint64_t since_ms)
+{
+	const struct route_table *route = route_of(proxy);
+	const uint16_t owner = route->owners[hash & (proxy->world.shared->partition_count - 1)];
+
+	return owner != route->self && proxy->windows[owner % WINDOWS_MAX].given_up_ms >=
+					       since_ms + proxy_usual_silence_ms(route);
+}
+
 bool proxy_datagram_is_late(const struct proxy *proxy, const struct proxy_datagram *datagram,
 			    uint64_t now_ms)
 {

@@ -21,13 +21,19 @@ static inline bool proxy_is_impatient(const struct proxy *proxy,
 	       (route->keeps_copies || route->access[partition] != ROUTE_SERVED);
 }
 
+/* Returns how long a request waits for a silent owner if tcp.wait_ms does not apply. */
+static inline uint32_t proxy_usual_silence_ms(const struct route_table *route)
+{
+	return route->keeps_copies ? REQUEST_LOCAL_FAILOVER_MS : PROXY_SILENCE_MS;
+}
+
 /* Returns how long the request waits without hearing from its key's owner. */
 static inline uint32_t proxy_silence_ms(const struct proxy *proxy,
 					const struct proxy_request *request, uint32_t partition)
 {
 	if (proxy_is_impatient(proxy, request, partition))
 		return proxy->wait_ms;
-	return route_of(proxy)->keeps_copies ? REQUEST_LOCAL_FAILOVER_MS : PROXY_SILENCE_MS;
+	return proxy_usual_silence_ms(route_of(proxy));
 }
 
 /* Gives a new request its policy and its deadlines. An owner accepts only a few uploads at a time,

@@ -63,11 +63,14 @@ void proxy_note_silence(struct proxy *proxy, const struct proxy_request *request
 		return;
 	if (proxy->world.counters && request->deadline_ms != 0)
 		core_count(proxy->world.counters, COUNT_TCP_TIMEOUTS);
-	if (!proxy_is_impatient(proxy, request, partition) || request->deadline_ms == 0)
-		return;
 	/* A request that was never sent says nothing about its owner. */
-	if (!request->datagram->is_sent)
+	if (request->deadline_ms == 0 || !request->datagram->is_sent)
 		return;
+	if (!proxy_is_impatient(proxy, request, partition)) {
+		if (request->datagram->is_unanswered && owner != route->self)
+			proxy->windows[owner % WINDOWS_MAX].given_up_ms = proxy_now_ms(proxy);
+		return;
+	}
 	begin_probe(proxy, partition);
 	/* An owner that puts a request off is alive, so its other partitions are not in doubt. */
 	if (owner == route->self ||

@@ -64,6 +64,8 @@ struct proxy_window {
 	bool spares_datagrams;
 	/* The last answer came at this time. */
 	uint64_t answered_ms;
+	/* A request has last timed out at this time, without tcp.wait_ms and without any answer. */
+	uint64_t given_up_ms;
 	/* This encodes the longest recent round trip, which is the time left until then divided by
 	 * LONGEST_FADE_MS.
 	 */

@@ -151,6 +151,8 @@ void resp_slot_begin(struct front_slot *front)
 	uint8_t room[WIRE_KEY_SIZE_MAX];
 
 	resp_update_join(slot, resp_key_stored(slot->batch->database, slot->tasks->key, room));
+	if (unlikely(front_slot_has_waited_in_vain(front)))
+		slot->end_ms = 0;
 }
 
 bool resp_slot_is_same_key(const struct front_slot *a, const struct front_slot *b)

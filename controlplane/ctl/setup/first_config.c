@@ -203,9 +203,8 @@ static void write_access(const struct first_config *config, FILE *out)
 	else if (config->is_cache)
 		fputs("tcp:\n", out);
 	if (config->is_cache)
-		fputs("  # Pipelined memcached commands keep their order only for each key, which "
-		      "is\n"
-		      "  # faster. Those of Redis clients keep all of their order.\n"
+		fputs("  # Pipelined memcached commands keep their order only for each key,\n"
+		      "  # which is faster. Those of Redis clients keep all of their order.\n"
 		      "  order: memcached_key\n",
 		      out);
 }

@@ -198,6 +198,27 @@ static void writes_for_one_partition_travel_together(void)
 	}
 }
 
+static void a_pipeline_waits_only_once_for_a_silent_owner(void)
+{
+	for (uint32_t i = 0; i < 2; i++) {
+		struct story *story = begin_remote(FRONT_ORDER_CONNECTION);
+
+		story->cluster.decide = silence_node_1;
+		for (uint32_t key = 0; key < 100; key++)
+			give_text(story, i == 0 ? "SET key%u 1\n" : "HSET key%u f 1\n", key);
+		pass_ms(story, PROXY_SILENCE_MS + 500);
+		CU_ASSERT_PTR_NULL(story->front.first);
+		check(story, "", "-~-TRYAGAIN ~");
+		/* Commands that come afterwards get their own time. */
+		give_text(story, "SET a 1\nGET b\nHSET c f 1\nSET d 1\n");
+		pass_ms(story, 100);
+		story->cluster.decide = nullptr;
+		pass_ms(story, 1000);
+		check(story, "", "+OK $-1 :1 +OK ");
+		end(story);
+	}
+}
+
 static void a_transaction_frees_its_lock_last_in_every_order(void)
 {
 	for (enum front_order order = FRONT_ORDER_KEY; order <= FRONT_ORDER_CONNECTION; order++) {
@@ -219,6 +240,7 @@ int main(void)
 		UNIT_TEST(a_write_waits_for_all_reads_before_those_of_its_key),
 		UNIT_TEST(keys_with_equal_hashes_keep_their_order),
 		UNIT_TEST(writes_for_one_partition_travel_together),
+		UNIT_TEST(a_pipeline_waits_only_once_for_a_silent_owner),
 		UNIT_TEST(a_transaction_frees_its_lock_last_in_every_order),
 		{ nullptr, nullptr },
 	};
