@@ -54,6 +54,7 @@ test_libraries_for_redis_work_on_one_node() {
 test_libraries_for_redis_work_through_moves_and_a_death() {
 	prefer_this_case # The libraries have their default timeouts.
 	init_files --store
+	PRODUCTION_OPTIONS+=(--set resp.several_keys=on) # The manual asks that of a store for the batches of the cache libraries.
 	form_of_two_kinds
 	start_balancer 6380
 	start_redis_jobs 127.0.0.1:16000
@@ -62,19 +63,46 @@ test_libraries_for_redis_work_through_moves_and_a_death() {
 	expect_match "and at n2" "$(metrics_of 2)" 'godwit_resp_unanswered_total 0'
 }
 
+# batches_in --store|--cache: starts the cluster of `init`, and prints what becomes of the libraries' calls on several keys.
+batches_in() {
+	local number program
+	init_files "$1"
+	open_in_clear resp.listen 6379
+	for number in 1 2 3; do
+		member $number --set resp.cluster_listen="127.0.0.$number:7379"
+	done
+	wait_until 60 has_share n3
+	wait_until 60 is_safe
+	for program in python3:py ruby:rb php:php node:js; do
+		in_net a "${program%:*}" "$TOP/tests/clients/batches.${program#*:}"
+	done | paste -s -d , >"$WORK/batches"
+}
+
+test_a_store_refuses_the_batches_of_libraries() {
+	batches_in --store
+	expect_equal "results" "$(<"$WORK/batches")" "set_many error,pipeline_of_sets error,pipeline_of_incrs error,\
+pipeline_without_transaction works,rename error,mset_nonatomic works,write_multi silent,putMany error,setMany silent,deleteMany works"
+}
+
+test_a_cache_runs_the_batches_of_libraries() {
+	batches_in --cache
+	expect_equal "results" "$(<"$WORK/batches")" "set_many works,pipeline_of_sets works,pipeline_of_incrs error,\
+pipeline_without_transaction works,rename error,mset_nonatomic works,write_multi works,putMany works,setMany works,deleteMany works"
+}
+
 # With default options, php-redis 5 gets each of these refusals from the command that it queues. After such a refusal its exec() waits for its
 # time-out, as it does with Redis, so the program discards the transaction.
 test_php_learns_of_a_refusal_while_it_queues() {
 	net_create a
 	lone_node
-	expect_equal "results" "$(in_net a php "$TOP/tests/clients/queueing.php" 2>&1)" "CROSSSLOT 1 refused 1 refused 1 "
+	expect_equal "results" "$(in_net a php "$TOP/tests/clients/queueing.php" 2>&1)" "CROSSSLOT 1 refused 1 NOTYPE 1 "
 }
 
-# The default cannot do this, because it would change the first word of the errors that programs of 0.3.0 get.
+# The default cannot do this, because it would change the first word of the errors that other clients get.
 test_marked_errors_tell_php_at_once_that_its_exec_has_failed() {
 	net_create a
 	lone_node --set storage.memory=32M --set resp.mark_exec_errors=on
-	expect_match "results" "$(in_net a php "$TOP/tests/clients/refusals.php" 2>&1)" '^CROSSSLOT (.false,true. ){4}$'
+	expect_match "results" "$(in_net a php "$TOP/tests/clients/refusals.php" 2>&1)" '^CROSSSLOT (.false,true. ){2}NOTYPE (.false,true. ){2}$'
 }
 
 # A library with a list of servers takes some failures before it skips a dead one. Most of these libraries have no TLS.

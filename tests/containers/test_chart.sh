@@ -333,9 +333,9 @@ test_an_upgrade_gives_no_minimum_to_pods_that_lack_it() {
 	expect_equal "of an old release" "$(CHART=$WORK/chart minimum_of_partitions replicas=3)" "([], [])"
 }
 
-test_a_cache_keeps_order_by_key() {
+test_a_cache_orders_only_memcached_commands_by_key() {
 	render --set mode=cache >"$WORK/rendered"
-	expect_match "options" "$(options)" 'tcp.order=key'
+	expect_match "options" "$(options)" 'tcp.order=memcached_key'
 	render --set mode=cache,options.tcp.order=connection >"$WORK/rendered"
 	expect_match "options" "$(options)" 'tcp.order=connection'
 }

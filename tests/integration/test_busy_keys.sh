@@ -115,15 +115,16 @@ has_orders() {
 }
 
 test_the_option_chooses_the_order() {
-	local order
+	local order memcached redis
 	PRODUCTION_DELAY_US=10000 production_form
-	wait_until 30 has_orders connection key
-	for order in key connection; do
+	wait_until 30 has_orders connection connection
+	for order in key:key:key connection:connection:connection memcached_key:key:connection; do
+		IFS=: read -r order memcached redis <<<"$order"
 		node_stop a
 		PRODUCTION_OPTIONS+=(--set "tcp.order=$order")
 		production_start a
 		wait_until 60 are_well a b c
-		wait_until 30 has_orders $order $order
+		wait_until 30 has_orders "$memcached" "$redis"
 	done
 }
 

@@ -210,14 +210,6 @@ test_the_check_names_commands_that_keep_being_refused() {
 	wait_until 30 advises "n1 keeps refusing 'hset'[^']* storage.value_size_max"
 }
 
-test_the_check_advises_on_transactions_with_one_tag() {
-	net_create a
-	resp_node 1
-	resp_node 2 --set resp.several_keys=on
-	printf '%s\n' MULTI 'DECR {t}a' 'INCR {t}b' EXEC | cli -h 127.0.0.2 >/dev/null
-	wait_until 30 advises "clients of n2 write several keys of one hash tag"
-}
-
 answers_ping() {
 	[ "$(cli -h "$1" ping)" = PONG ]
 }

@@ -208,7 +208,7 @@ test_init_refuses_what_gives_no_cluster_and_replaces_nothing() {
 	expect_equal "exit code without a folder" "$(code_of env -C "$WORK" "$GODWITCTL" init --store 10.0.0.{1,2,3})" 2
 	expect_match "steps" "$("$GODWITCTL" init "$WORK/new" --cache --memory 20GiB --workers 4 fd00::1 fd00::2 c.example)" 'UDP 7700 to 7703'
 	expect_match "options" "$(options_of "$WORK/new")" \
-		'workers: 4.*memory: 20G.*partitions: 256.*\[fd00::2\]:7800,c.example:7800.*handover_ms: 600000.*order: key'
+		'workers: 4.*memory: 20G.*partitions: 256.*\[fd00::2\]:7800,c.example:7800.*handover_ms: 600000.*order: memcached_key'
 	before=$(cat "$WORK"/new/*)
 	expect_equal "exit code of a second run" "$(code_of "$GODWITCTL" init "$WORK/new" --cache a b c)" 1
 	expect_equal "files" "$(cat "$WORK"/new/*)" "$before"
@@ -240,7 +240,7 @@ test_init_writes_the_copies_and_says_how_much_the_cluster_holds() {
 test_the_file_of_init_can_be_edited() {
 	net_create a
 	"$GODWITCTL" init "$WORK/new" --cache localhost 127.0.0.{2,3} >"$WORK/output"
-	sed -i 's/workers: .*/workers: 2/; s/order: key/order: connection/; s/address: auto/address: lo/; /cluster_tls_listen/d' "$WORK/new/godwitd.yaml"
+	sed -i 's/workers: .*/workers: 2/; s/order: memcached_key/order: connection/; s/address: auto/address: lo/; /cluster_tls_listen/d' "$WORK/new/godwitd.yaml"
 	printf '  listen: 11211\n' >>"$WORK/new/godwitd.yaml"
 	expect_match "a pasted prefix" "$("$GODWITCTL" user add "$WORK/new/users" web write $'a:\xc2\xa0b:' 2>&1)" 'no-break space'
 	expect_equal "lines of that user" "$(grep -c '^web ' "$WORK/new/users")" 0
