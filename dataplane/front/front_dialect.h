@@ -742,11 +742,6 @@ enum [[nodiscard]] front_write {
 	FRONT_WRITE_DEPENDS,
 	/* The command replaces or deletes the value, whatever that was. */
 	FRONT_WRITE_REPLACES,
-	/* The command replaces the value, and its protocol promises that the key is gone after a
-	 * refusal, even if the cluster is no cache.
-	 */
-	FRONT_WRITE_PROMISES_MISS,
-	FRONT_WRITE_KINDS,
 };
 
 /* Whether the key of a write that was refused for 'reason' must be deleted before the client gets

@@ -2,8 +2,8 @@
 /* Decides whether a refused write removes its key. Most cache libraries ignore the error of a
  * write, and would go on reading the old value. So a cache removes the key of a write that would
  * have replaced the value whatever it was. Any other write might have left the value alone, and
- * that value may be another client's lock. docs/internals/tcp-ports.md has the table "Refused
- * writes".
+ * that value may be another client's lock. A store keeps the value of every refused write, because
+ * it may have the only copy. docs/internals/tcp-ports.md has the table "Refused writes".
  *
  * It runs on the thread that serves the connection.
  */
@@ -19,16 +19,7 @@ static_assert(FRONT_REFUSAL_KINDS < 32, "a set has a bit for each reason");
 bool front_removes_key(const struct front_host *host, enum front_write write,
 		       enum front_refusal_kind reason)
 {
-	static const struct {
-		uint32_t in_cache;
-		uint32_t in_store;
-	} reasons[FRONT_WRITE_KINDS] = {
-		[FRONT_WRITE_DEPENDS] = { 0, 0 },
-		[FRONT_WRITE_REPLACES] = { LIMITS, 0 },
-		[FRONT_WRITE_PROMISES_MISS] = { LIMITS, LIMITS },
-	};
-
-	assert(write < FRONT_WRITE_KINDS && reason <= FRONT_REFUSAL_KINDS);
-	return (host->core->route->is_cache ? reasons[write].in_cache : reasons[write].in_store) &
-	       (1u << reason);
+	assert(reason <= FRONT_REFUSAL_KINDS);
+	return host->core->route->is_cache && write == FRONT_WRITE_REPLACES &&
+	       (LIMITS & (1u << reason));
 }

@@ -114,7 +114,6 @@ static const char *code_of(uint8_t verb, uint8_t result)
 	case MEMCACHED_CHANGED:
 		return "EX";
 	case MEMCACHED_PRESENT:
-	case MEMCACHED_NOT_STORED:
 		return "NS";
 	default:
 		break;

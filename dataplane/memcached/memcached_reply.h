@@ -18,8 +18,6 @@ enum [[nodiscard]] memcached_result {
 	MEMCACHED_PRESENT,
 	/* The item's CAS value differs from the one that the command requires. */
 	MEMCACHED_CHANGED,
-	/* A cache has dropped the write, because the key's owner does not answer. */
-	MEMCACHED_NOT_STORED,
 	MEMCACHED_NO_NUMBER,
 	MEMCACHED_TOO_LARGE,
 	MEMCACHED_NO_MEMORY,

@@ -111,43 +111,20 @@ static enum memcached_result result_of(const struct memcached_slot *slot)
 	if (unlikely(slot->refusal != MEMCACHED_DONE) || !has_operation(slot))
 		return (enum memcached_result)slot->refusal;
 	if (unlikely(slot->front.is_large) && is_read(slot))
-		return slot->form.verb == MEMCACHED_TOUCH && request->reply.status == WIRE_NO_SPACE
-			       ? MEMCACHED_NO_MEMORY
-			       : MEMCACHED_DONE;
+		return MEMCACHED_DONE;
 	if (unlikely(request->outcome != PROXY_ANSWERED))
 		return result_of_failure(request);
 	result = memcached_result_of_status(request->reply.status);
-	/* A full node could not change the expiry, but has returned the value. */
-	if (unlikely(result == MEMCACHED_NO_MEMORY) && slot->form.verb == MEMCACHED_GET)
-		return MEMCACHED_DONE;
 	return unlikely(slot->is_over) ? result_of_expired(&slot->form, result) : result;
 }
 
-/* Returns the result that a cache reports if the key's owner does not answer: mostly a miss or "not
- * stored". A delete keeps its error, because the item may come back with the owner.
+/* Returns whether a cache may answer the command with a miss if the key's owner is silent. Only a
+ * read that neither sets an expiry nor creates the item may miss. Any other command keeps its
+ * error, because the owner or a replica may come back with the item as it was.
  */
-static enum memcached_result result_in_cache(const struct memcached_slot *slot,
-					     enum memcached_result result)
+static bool may_miss(const struct memcached_slot *slot)
 {
-	if (slot->form.verb == MEMCACHED_GET || slot->form.verb == MEMCACHED_DEBUG)
-		return MEMCACHED_ABSENT;
-	if (result == MEMCACHED_UNKNOWN || slot->is_over)
-		return result;
-	switch (slot->form.verb) {
-	case MEMCACHED_TOUCH:
-	case MEMCACHED_COUNT:
-		return MEMCACHED_ABSENT;
-	case MEMCACHED_SET:
-		/* memcached never answers cas with NOT_STORED. */
-		return slot->form.has_cas ? MEMCACHED_ABSENT : MEMCACHED_NOT_STORED;
-	case MEMCACHED_ADD:
-	case MEMCACHED_REPLACE:
-	case MEMCACHED_APPEND:
-	case MEMCACHED_PREPEND:
-		return MEMCACHED_NOT_STORED;
-	default:
-		return result;
-	}
+	return is_read(slot) && !slot->form.has_expiry && !(slot->form.is_meta && slot->creates);
 }
 
 /* Whether the owner has refused the reply slot's write, and its key is to be deleted next. */
@@ -197,7 +174,7 @@ static uint8_t find_large(struct memcached_slot *slot)
 	if (!is_read(slot) || slot->front.is_large || slot->front.request.outcome != PROXY_ANSWERED)
 		return 0;
 	if (reply->opcode == WIRE_TOUCH) {
-		is_large = reply->status == WIRE_OK || reply->status == WIRE_NO_SPACE;
+		is_large = reply->status == WIRE_OK;
 	} else if (reply->status == PROXY_STATUS_IN_PARTS) {
 		if (reply->opcode == WIRE_GET_AND_TOUCH)
 			return WIRE_TOUCH;
@@ -282,8 +259,8 @@ static void read_answer(const struct memcached_session *session, const struct me
 	answer->result = (uint8_t)result_of(slot);
 	if (unlikely(answer->result == MEMCACHED_NOT_YET || answer->result == MEMCACHED_UNKNOWN)) {
 		front_count(session->front.counters, MEMCACHED_COUNT_UNANSWERED);
-		if (front_route(session->front.host)->is_cache)
-			answer->result = (uint8_t)result_in_cache(slot, answer->result);
+		if (front_route(session->front.host)->is_cache && may_miss(slot))
+			answer->result = MEMCACHED_ABSENT;
 	}
 	answer->ttl_s = session->aside_ttl_s;
 	answer->marks = reply->flags;
@@ -447,28 +424,11 @@ static void send_key(struct memcached_session *session, const struct memcached_s
 		end_keys(session, output);
 }
 
-/* Turns "too large" into NOT_STORED for an append or prepend whose combined value is too large. */
-static void hide_sum(const struct memcached_slot *slot, struct memcached_answer *answer)
-{
-	if (unlikely(answer->result == MEMCACHED_TOO_LARGE) && memcached_slot_extends(slot))
-		answer->result = MEMCACHED_NOT_STORED;
-}
-
-/* Adjusts the answer to mg. It leaves the value out if the client has its CAS value already (flag
- * C). If the owner is silent and the command creates missing items (flag N), it tells every client
- * to compute the value, because otherwise none would.
- */
-static void adjust_mg(struct memcached_slot *slot, struct memcached_answer *answer)
+/* Leaves the value out of the answer to mg if the client has its CAS value already (flag C). */
+static void omit_known_value(struct memcached_slot *slot, const struct memcached_answer *answer)
 {
 	if (answer->result == MEMCACHED_DONE && slot->form.has_cas && answer->cas == slot->cas)
 		slot->form.meta.wants_value = false;
-	if (answer->result == MEMCACHED_ABSENT && slot->creates &&
-	    result_of(slot) != MEMCACHED_ABSENT)
-		*answer = (struct memcached_answer){ .result = MEMCACHED_DONE,
-						     .marks = WIRE_REPLY_WON,
-						     .key = answer->key,
-						     .key_size = answer->key_size,
-						     .ttl_s = slot->initial_ttl_s };
 }
 
 static void send_reply(struct memcached_session *session, struct memcached_slot *slot,
@@ -480,15 +440,14 @@ static void send_reply(struct memcached_session *session, struct memcached_slot 
 	read_answer(session, slot, &answer);
 	session->aside_ttl_s = -1;
 	count_result(session->front.counters, slot, answer.result);
-	hide_sum(slot, &answer);
 	if (slot->form.is_meta && slot->form.verb == MEMCACHED_GET)
-		adjust_mg(slot, &answer);
+		omit_known_value(slot, &answer);
 	output->used += (size_t)(memcached_reply_write(at, &slot->form, &answer) - at);
 }
 
 /* Writes the response to a binary command. The error of a getkq is postponed to the noop or get
  * that ends its multi-get. Clients would stop reading at an earlier error, and take the remaining
- * responses for those of their next requests.
+ * responses for those of their next requests. A gatkq is a write, so it gets its own error.
  */
 static void send_binary_reply(struct memcached_session *session, struct memcached_slot *slot,
 			      struct front_output *output)
@@ -504,13 +463,11 @@ static void send_binary_reply(struct memcached_session *session, struct memcache
 	}
 	read_answer(session, slot, &answer);
 	count_result(session->front.counters, slot, answer.result);
-	if (form->is_quiet && form->binary.wants_key &&
+	if (form->is_quiet && form->binary.wants_key && !form->has_expiry &&
 	    unlikely(memcached_reply_error(answer.result))) {
-		if (session->keys_result != MEMCACHED_UNKNOWN)
-			session->keys_result = answer.result;
+		session->keys_result = answer.result;
 		return;
 	}
-	hide_sum(slot, &answer);
 	output->used += (size_t)(memcached_binary_reply_write(at, form, &answer) - at);
 }
 

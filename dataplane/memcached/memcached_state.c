@@ -52,6 +52,6 @@ bool memcached_removes_key(const struct memcached_session *session, uint8_t verb
 	enum front_write write = FRONT_WRITE_DEPENDS;
 
 	if (verb == MEMCACHED_SET && !has_cas)
-		write = FRONT_WRITE_PROMISES_MISS;
+		write = FRONT_WRITE_REPLACES;
 	return front_removes_key(session->front.host, write, memcached_reason_of(result));
 }

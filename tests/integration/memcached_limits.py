@@ -79,10 +79,11 @@ with connect() as bad:
     expect("longest line", ask(bad, b"mn".ljust(510) + b"\r\n", b"\r\n"), b"MN\r\n")
     expect("a byte more", ask(bad, b"mn".ljust(511) + b"\r\nmn\r\n", b"MN\r\n"), b"CLIENT_ERROR line too long\r\nMN\r\n")
 
-# so is a value that is too large, and one that finds no memory; what the key had is gone, and all else is still there
+# so is a value that is too large, and one that finds no memory; the store keeps the old value, and all else
 with connect() as bad:
+    expect("old value", ask(bad, b"set b 0 0 3\r\nold\r\n", b"\r\n"), b"STORED\r\n")
     expect("large value", ask(bad, b"set b 0 0 1048577\r\n" + b"x" * 1048577 + b"\r\nget b\r\n", b"END\r\n"),
-           b"SERVER_ERROR object too large for cache\r\nEND\r\n")
+           b"SERVER_ERROR object too large for cache\r\nVALUE b 0 3\r\nold\r\nEND\r\n")
     answer = b"STORED\r\n"
     stored = 0
     while answer == b"STORED\r\n" and stored < 100:
@@ -90,6 +91,8 @@ with connect() as bad:
         answer = ask(bad, b"set full%d 0 0 1000000\r\n" % stored + b"x" * 1000000 + b"\r\n", b"\r\n")
     expect("value without memory", answer, b"SERVER_ERROR out of memory storing object\r\n")
     expect("its key", ask(bad, b"get full%d\r\n" % stored, b"END\r\n"), b"END\r\n")
+    expect("overwrite without memory", ask(bad, b"set b 0 0 1000000\r\n" + b"x" * 1000000 + b"\r\nget b\r\n", b"END\r\n"),
+           b"SERVER_ERROR out of memory storing object\r\nVALUE b 0 3\r\nold\r\nEND\r\n")
     expect("get beside a full memory", len(ask(good, b"get a\r\n", b"END\r\n")), 1023)
     for number in range(1, stored):
         expect("delete", ask(bad, b"delete full%d\r\n" % number, b"\r\n"), b"DELETED\r\n")

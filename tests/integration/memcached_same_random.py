@@ -30,6 +30,16 @@ STORE = struct.pack(">II", 7, 0)
 NUMBERS = [b"n%d" % i for i in range(4)]
 TEXTS = [b"t%d" % i for i in range(6)] + [b"k" * 250, b"\0 \r\n\xff"]
 
+MOST = b"x" * 1000000
+LONG_SET = [Request(p.SET, b"a", STORE, b"x"), Request(p.SETQ, b"a", STORE, MOST * 2), Request(p.GET, b"a")]
+LONG_APPEND = [Request(p.SET, b"a", STORE, MOST), Request(p.REPLACE, b"a", STORE, MOST * 2), Request(p.APPEND, b"a", b"", MOST * 2),
+               Request(p.APPEND, b"a", b"", MOST), Request(p.GETK, b"a"), Request(p.TOUCH, b"a", bytes(4))]
+# The node gives one response of these in its own way. A store keeps the value of a refused set, and a failed append gets an error.
+OWN_RESPONSES = [
+    (LONG_SET, Response(p.GET, 0, 2, 1, STORE[:4], b"", b"x")),
+    (LONG_APPEND, Response(p.APPEND, 3, 3, 0, b"", b"", b"Too large.")),
+]
+
 
 class Server:
     def __init__(self, address: str) -> None:
@@ -94,12 +104,10 @@ def odd_requests() -> list[list[Request]]:
                     continue
                 if (opcode, key, extras) != (p.STAT, b"", b""):
                     pipelines.append([Request(p.DELETEQ, b"odd"), Request(opcode, key, extras, value)])
-    most = b"x" * 1000000
     return pipelines + [
         [Request(p.STAT, b"reset")],
-        [Request(p.SET, b"a", STORE, b"x"), Request(p.SETQ, b"a", STORE, most * 2), Request(p.GET, b"a")],
-        [Request(p.SET, b"a", STORE, most), Request(p.REPLACE, b"a", STORE, most * 2), Request(p.APPEND, b"a", b"", most * 2),
-         Request(p.APPEND, b"a", b"", most), Request(p.GETK, b"a"), Request(p.TOUCH, b"a", bytes(4))],
+        LONG_SET,
+        LONG_APPEND,
         [Request(p.SET, b"a", STORE, b"1")],
         [Request(p.APPEND, b"a", b"", b"2", KNOWN_CAS), Request(p.INCREMENT, b"a", struct.pack(">QQI", 1, 0, 0))],
         [Request(p.FLUSH, b"", struct.pack(">I", 100000)), Request(p.GET, b"a"), Request(p.FLUSH), Request(p.GET, b"a")],
@@ -233,6 +241,9 @@ def main() -> int:
     conversations += ([make(dice, now) for _ in range(dice.choice((1, 2, 5, 30)))] for _ in range(count))
     for number, said in enumerate(conversations):
         expected, answered = memcached.ask(said), node.ask(said)
+        for pipeline, response in OWN_RESPONSES:
+            if said is pipeline:
+                expected[response.opaque] = response
         if expected != answered:  # from here on their items may differ
             print(f"seed {seed}, conversation {number}\nsaid {short(said)}")
             print(f"only memcached {short([r for r in expected if r not in answered])}")

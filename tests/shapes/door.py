@@ -23,9 +23,7 @@ class Door:
     pid = "self"  # the name in /proc of the process that has its sockets
     kinds = KINDS  # that its protocol has
     keeps_order = False  # of the requests of many()
-    set_removes_after = ()  # statuses of a set after which the old value is gone
     appends_to_large_values = False
-    calls_long_results_refused = False  # an append or prepend beyond the largest value
     counts_padded_numbers = False
     tells_cas = False  # in place of versions: a touch leaves it alone
 

@@ -66,9 +66,7 @@ class MemcachedDoor(Door):
     name = "memcached"
     kinds = tuple(kind for kind in KINDS if kind != "increment")  # its numbers have no sign
     keeps_order = True
-    set_removes_after = ("too_large", "full")  # as memcached does
     appends_to_large_values = True
-    calls_long_results_refused = True  # NOT_STORED, as memcached says
     counts_padded_numbers = True
     tells_cas = True
 

@@ -141,8 +141,6 @@ class Model:
         padded = door.counts_padded_numbers and request.kind == "count" and before and PADDED.fullmatch(before.value)
         if padded and int(padded[1]) < 2**64:
             expected, after = execute(request, before._replace(value=b"%d" % int(padded[1])))
-        if door.calls_long_results_refused and expected.status == "too_large" and len(request.value) <= VALUE_SIZE_MAX:
-            expected = CONFLICT
         stamps = door.tells_cas and request.kind in ("touch", "get_and_touch") and answer.status == expected.status == "ok"
         if stamps:
             expected = expected._replace(version=before.version)
@@ -151,8 +149,6 @@ class Model:
             if answer.status not in or_else:
                 raise Failure(f"{door}: {request}: expected {expected}, not {answer}")
             after = None if answer.status == "missing" else before
-        if request.kind == "set" and answer.status in door.set_removes_after:
-            after = None
         if after is None:
             self.items.pop(request.key, None)
             return

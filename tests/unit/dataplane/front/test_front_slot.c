@@ -130,12 +130,12 @@ static void a_cache_waits_once_for_a_silent_owner(void)
 	pass_ms(story, WAIT_MS - 1);
 	expect(story, "");
 	pass_ms(story, 4);
-	expect(story, "EN\r\nNS\r\nHD\r\n");
+	expect(story, "EN\r\n" NOT_DONE "HD\r\n");
 
 	pass_ms(story, 1000);
 	give_text(story, "mg %s\r\nms %s 1\r\ny\r\nmg %s\r\n", key, key_in(4, sibling), healthy);
 	pass_ms(story, 2);
-	expect(story, "EN\r\nNS\r\nHD\r\n");
+	expect(story, "EN\r\n" NOT_DONE "HD\r\n");
 
 	/* No command is needed to find the owner again, and what was refused is never sent. */
 	story->cluster.decide = NULL;

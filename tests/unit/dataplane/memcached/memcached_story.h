@@ -5,6 +5,10 @@
 
 #include "tests/unit/dataplane/front/front_story.h"
 
+#define NOT_DONE "SERVER_ERROR not done, try again\r\n"
+#define TOO_LARGE "SERVER_ERROR object too large for cache\r\n"
+#define NO_MEMORY "SERVER_ERROR out of memory storing object\r\n"
+
 static inline uint8_t *stats(struct front_node *node, const char *argument, uint8_t *at)
 {
 	(void)node;

@@ -338,17 +338,21 @@ static void large_values_come_back(void)
 	ASK(APPEND, .key = "a", .value = large, .cas = client.cas);
 	ASK(GET, .key = "a");
 	exchange(story, "0:0 c, 1:2, 2:0 c f7 LARGE!?");
-	/* too large: what would add up, and what is sent; a set leaves nothing */
+	/* too large: what would add up, and what is sent; a store keeps the item */
 	for (uint32_t size = 2 * LARGE; size <= UNIT_NODE_LARGE_VALUE_MAX + LARGE; size += LARGE) {
 		ASK(APPENDQ, .key = "a", .value = large);
-		exchange(story, size <= UNIT_NODE_LARGE_VALUE_MAX ? "" : "0:5");
+		exchange(story, size <= UNIT_NODE_LARGE_VALUE_MAX ? "" : "0:3");
 	}
 	story->cluster.nodes[0].shared->large_value_size_max = LARGE - 1;
 	front_host_read_core(&story->host);
 	ASK(APPENDQ, .key = "a", .value = large);
 	ASK(SETQ, .key = "a", .value = large);
+	ASK(TOUCH, .key = "a");
+	exchange(story, "0:3, 1:3, 2:0 c f7");
+	story->cluster.nodes[0].route->is_cache = true;
+	ASK(SETQ, .key = "a", .value = large);
 	ASK(GET, .key = "a");
-	exchange(story, "0:3, 1:3, 2:1");
+	exchange(story, "0:3, 1:1");
 	end(story);
 }
 
@@ -411,6 +415,33 @@ static void a_multi_get_fails_at_its_end(void)
 	ASK(GAT, .key = key);
 	ASK(NOOP);
 	exchange(story, "1:0 c f7 'x', 2:86");
+	end(story);
+}
+
+static void a_cache_fails_each_write_without_an_owner(void)
+{
+	static const uint8_t opcodes[] = {
+		BINARY_SET,       BINARY_SETQ,       BINARY_ADD,       BINARY_ADDQ,
+		BINARY_REPLACE,   BINARY_REPLACEQ,   BINARY_APPEND,    BINARY_APPENDQ,
+		BINARY_PREPEND,   BINARY_PREPENDQ,   BINARY_DELETE,    BINARY_DELETEQ,
+		BINARY_INCREMENT, BINARY_INCREMENTQ, BINARY_DECREMENT, BINARY_DECREMENTQ,
+		BINARY_TOUCH,     BINARY_GAT,        BINARY_GATQ,      BINARY_GATK,
+		BINARY_GATKQ,
+	};
+	const uint32_t with_value_count = 10;
+	struct story *story = begin(1, 1);
+	char key[16];
+
+	key_in(3, key);
+	unit_cluster_agree(&story->cluster, 3, WIRE_MAP_NO_OWNER, 2);
+	story->cluster.nodes[0].route->is_cache = true;
+	story->cluster.nodes[0].route->is_lost[3] = true;
+	for (uint32_t i = 0; i < RTE_DIM(opcodes); i++) {
+		add_request((struct asked){ opcodes[i], key,
+					    .value = i < with_value_count ? "x" : nullptr });
+		ASK(GET, .key = key);
+		exchange(story, "0:86, 1:1");
+	}
 	end(story);
 }
 
@@ -607,6 +638,7 @@ int main(void)
 		UNIT_TEST(large_values_come_back),
 		UNIT_TEST(a_full_node_touches_its_items),
 		UNIT_TEST(a_multi_get_fails_at_its_end),
+		UNIT_TEST(a_cache_fails_each_write_without_an_owner),
 		UNIT_TEST(a_first_request_that_waits_stays_binary),
 		UNIT_TEST(failures_of_the_cluster_have_the_words_of_text),
 		UNIT_TEST(stats_keep_within_their_room),

@@ -273,7 +273,7 @@ static void a_lost_partition_costs_no_wait(void)
 	sprintf(input,
 		"set %s 0 0 1\r\nx\r\nms %s 1\r\nx\r\nmg %s v\r\nincr %s 1\r\ntouch %s 1\r\n", key,
 		key, key, key, key);
-	talk(story, input, "NOT_STORED\r\nNS\r\nEN\r\nNOT_FOUND\r\nNOT_FOUND\r\n");
+	talk(story, input, NOT_DONE NOT_DONE "EN\r\n" NOT_DONE NOT_DONE);
 	sprintf(input, "delete %s\r\nset %s 0 -1 1\r\nx\r\n", key, key);
 	talk(story, input,
 	     "SERVER_ERROR not done, try again\r\nSERVER_ERROR not done, try again\r\n");
@@ -353,8 +353,7 @@ static void losses_are_made_up_for(void)
 	end(story);
 }
 
-/* A value that does not fit removes what its key had. */
-static void too_large_values_leave_nothing(void)
+static void only_a_cache_removes_the_key_of_a_set_that_is_too_large(void)
 {
 	struct story *story = begin(1, 1);
 	char input[4096];
@@ -363,12 +362,14 @@ static void too_large_values_leave_nothing(void)
 	front_host_read_core(&story->host);
 	talk(story, "set a 0 0 1\r\nx\r\n", "STORED\r\n");
 	sprintf(input, "set a 0 0 3000\r\n%03000d\r\nget a\r\n", 1);
-	talk(story, input, "SERVER_ERROR object too large for cache\r\nEND\r\n");
-	talk(story, "set a 0 0 1\r\nx\r\n", "STORED\r\n");
+	talk(story, input, TOO_LARGE "VALUE a 0 1\r\nx\r\nEND\r\n");
+	give_text(story, "set a 0 0 3000 noreply\r\n%03000d\r\n", 1);
+	give_text(story, "ms a 3000 q\r\n%03000d\r\n", 1);
+	talk(story, "mg a v\r\n", TOO_LARGE "VA 1\r\nx\r\n");
 	sprintf(input, "replace a 0 0 3000\r\n%03000d\r\nget a\r\n", 1);
 	talk(story, input,
 	     "SERVER_ERROR object too large for cache\r\nVALUE a 0 1\r\nx\r\nEND\r\n");
-	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_STORE_TOO_LARGE], 2);
+	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_STORE_TOO_LARGE], 4);
 	story->cluster.nodes[0].route->is_cache = true;
 	give_text(story, "add a 0 0 3000 noreply\r\n%03000d\r\n", 1);
 	give_text(story, "cas a 0 0 3000 1 noreply\r\n%03000d\r\n", 1);
@@ -376,6 +377,10 @@ static void too_large_values_leave_nothing(void)
 	talk(story, "mg a\r\n", "HD\r\n");
 	talk(story, input,
 	     "SERVER_ERROR object too large for cache\r\nVALUE a 0 1\r\nx\r\nEND\r\n");
+	give_text(story, "set a 0 0 3000\r\n%03000d\r\n", 1);
+	talk(story, "get a\r\n", TOO_LARGE "END\r\n");
+	give_text(story, "ms a 1 q\r\nx\r\nms a 3000\r\n%03000d\r\n", 1);
+	talk(story, "get a\r\n", TOO_LARGE "END\r\n");
 	end(story);
 }
 
@@ -516,7 +521,7 @@ int main(void)
 		UNIT_TEST(a_gat_of_some_keys_is_not_called_refused),
 		UNIT_TEST(a_flush_of_some_partitions_is_not_called_refused),
 		UNIT_TEST(losses_are_made_up_for),
-		UNIT_TEST(too_large_values_leave_nothing),
+		UNIT_TEST(only_a_cache_removes_the_key_of_a_set_that_is_too_large),
 		UNIT_TEST(values_come_whole),
 		UNIT_TEST(only_users_get_in),
 		UNIT_TEST(a_connection_outlives_the_change_of_its_password),

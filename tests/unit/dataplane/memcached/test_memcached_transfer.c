@@ -497,7 +497,7 @@ static void an_append_that_is_refused_changes_nothing(void)
 	add(&talk->input, "append a 0 0 1\r\nx\r\nappend b 0 0 5000\r\n");
 	add_value(&talk->input, 5000, 2);
 	add(&talk->input, "get b\r\n");
-	add(&talk->expected, "NOT_STORED\r\nNOT_STORED\r\nEND\r\n");
+	add(&talk->expected, TOO_LARGE "NOT_STORED\r\nEND\r\n");
 	end_talk(story, talk);
 	expect_value(story, "a", MIB, 1);
 	CU_ASSERT_EQUAL(story->session.front.host->large_size, 0);
@@ -518,13 +518,14 @@ static void what_is_wrong_is_said(void)
 	add(&talk->expected, "CLIENT_ERROR bad data chunk\r\nMN\r\n");
 	end_talk(story, talk);
 	expect_value(story, "a", 5000, 1);
-	/* a byte more than is allowed: what the key had is gone, and the next command is read */
+	/* a byte more than is allowed: the store keeps the old value, and the next command is read */
 	talk = begin_talk(&talk_now);
 	add(&talk->input, "set a 0 0 %u\r\n", MIB + 1);
 	add_value(&talk->input, MIB + 1, 1);
-	add(&talk->input, "get a\r\n");
-	add(&talk->expected, "SERVER_ERROR object too large for cache\r\nEND\r\n");
+	add(&talk->input, "mn\r\n");
+	add(&talk->expected, TOO_LARGE "MN\r\n");
 	end_talk(story, talk);
+	expect_value(story, "a", 5000, 1);
 	end(story);
 }
 
@@ -536,9 +537,14 @@ static void want_of_memory_is_said(void)
 
 	store(story, "a", 5000, 1);
 	store(story, "b", 5000, 1);
-	story->cluster.nodes[0].route->is_cache = true; /* which must not call it a miss */
 	story->host.large_size_max = 10000;
 	story->host.large_size = 1u << 30;
+	talk = begin_talk(&talk_now);
+	add(&talk->input, "set b 0 0 5000\r\n"); /* A store keeps the old value. */
+	add_value(&talk->input, 5000, 2);
+	add(&talk->expected, NO_MEMORY);
+	end_talk(story, talk);
+	story->cluster.nodes[0].route->is_cache = true; /* A cache must not call it a miss. */
 	talk = begin_talk(&talk_now);
 	add(&talk->input, "set a 0 0 5000\r\n");
 	add_value(&talk->input, 5000, 2);
@@ -546,7 +552,7 @@ static void want_of_memory_is_said(void)
 	add(&talk->expected, "SERVER_ERROR out of memory storing object\r\nEND\r\n"
 			     "SERVER_ERROR not done, try again\r\nMN\r\n");
 	end_talk(story, talk);
-	CU_ASSERT_EQUAL(story->host.pools.tickets, 2);
+	CU_ASSERT_EQUAL(story->host.pools.tickets, 3);
 	story->host.large_size = 0;
 	expect_value(story, "b", 5000, 1);
 	end(story);
