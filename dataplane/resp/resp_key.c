@@ -6,11 +6,14 @@
  */
 #include "dataplane/resp/resp_key.h"
 
+#include <assert.h>
 #include <sodium/crypto_hash_sha256.h>
 #include <sys/param.h>
 
 #define PREFIX_SIZE 2u
-#define KEPT_SIZE (WIRE_KEY_SIZE_MAX - 1 - crypto_hash_sha256_BYTES)
+/* The mark and the digest of a shortened key take this many bytes. They replace at least as many. */
+constexpr uint32_t TAIL_SIZE = 1 + crypto_hash_sha256_BYTES;
+static_assert(RESP_KEY_KEPT_SIZE + TAIL_SIZE == WIRE_KEY_SIZE_MAX);
 
 struct resp_word resp_key_build(uint8_t database, struct resp_word key,
 				uint8_t room[WIRE_KEY_SIZE_MAX])
@@ -23,8 +26,8 @@ struct resp_word resp_key_build(uint8_t database, struct resp_word key,
 	room[1] = database;
 	memcpy(room + prefix, key.at, size - prefix);
 	if (size < prefix + key.size) {
-		room[KEPT_SIZE] = RESP_KEY_MARK;
-		crypto_hash_sha256(room + KEPT_SIZE + 1, key.at, key.size);
+		room[RESP_KEY_KEPT_SIZE] = RESP_KEY_MARK;
+		crypto_hash_sha256(room + RESP_KEY_KEPT_SIZE + 1, key.at, key.size);
 	}
 	return (struct resp_word){ room, size };
 }
@@ -41,7 +44,7 @@ void resp_key_select(struct wire_keys *request, uint8_t database, struct resp_wo
 {
 	struct resp_word literal = { pattern.at, 0 };
 
-	while (literal.size < MIN(pattern.size, KEPT_SIZE - PREFIX_SIZE) &&
+	while (literal.size < MIN(pattern.size, RESP_KEY_KNOWN_SIZE_MIN) &&
 	       !strchr("*?[\\", pattern.at[literal.size]))
 		literal.size++;
 	request->head_max = (uint16_t)(RESP_KEY_MARK << 8 | database);
@@ -74,8 +77,8 @@ static bool is_in_class(struct resp_word pattern, uint32_t *at, uint8_t byte)
 	return is_found != is_negated;
 }
 
-/* Returns whether the pattern's element at '*at', which is no star, matches 'byte'. Moves '*at'
- * behind the element.
+/* Returns whether the pattern's element at '*at' matches 'byte', and moves '*at' behind the
+ * element. A star is taken for an ordinary byte.
  */
 static bool takes(struct resp_word pattern, uint32_t *at, uint8_t byte)
 {
@@ -111,4 +114,85 @@ bool resp_key_matches(struct resp_word key, struct resp_word pattern)
 	while (at < pattern.size && pattern.at[at] == '*')
 		at++;
 	return at == pattern.size;
+}
+
+/* ---- shortened keys ---- */
+
+/* Writes the one name that a pattern without wildcards matches to 'room', and returns its size.
+ * Returns 0 if the pattern has a wildcard.
+ */
+static uint32_t read_literal(struct resp_word pattern, uint8_t room[RESP_PATTERN_SIZE_MAX])
+{
+	uint32_t size = 0;
+
+	assert(pattern.size <= RESP_PATTERN_SIZE_MAX);
+	for (uint32_t at = 0; at < pattern.size; at++) {
+		if (pattern.at[at] == '*' || pattern.at[at] == '?' || pattern.at[at] == '[')
+			return 0;
+		at += pattern.at[at] == '\\' && at + 1 < pattern.size;
+		room[size++] = pattern.at[at];
+	}
+	return size;
+}
+
+/* Returns whether the pattern can match a name that has TAIL_SIZE or more bytes behind 'kept'. Only
+ * the elements before the first star can rule that out, because a star can take all kept bytes.
+ */
+static bool may_match_some_end(struct resp_word kept, struct resp_word pattern)
+{
+	uint32_t at = 0, count = 0;
+
+	for (; at < pattern.size && pattern.at[at] != '*'; count++) {
+		const bool is_known = count < kept.size;
+
+		if (!takes(pattern, &at, is_known ? kept.at[count] : 0) && is_known)
+			return false;
+	}
+	return at < pattern.size || count >= kept.size + TAIL_SIZE;
+}
+
+/* Returns whether the pattern is sure to match each name that has TAIL_SIZE or more bytes behind
+ * 'kept'. That holds if it matches 'kept' up to a star, after which it accepts any such end.
+ */
+static bool matches_every_end(struct resp_word kept, struct resp_word pattern)
+{
+	uint32_t behind_star = 0;
+
+	for (uint32_t at = 0; at < pattern.size;) {
+		const uint8_t first = pattern.at[at];
+
+		takes(pattern, &at, 0);
+		if (first != '?')
+			behind_star = first == '*' ? at : 0;
+	}
+	return behind_star > 0 && pattern.size - behind_star <= TAIL_SIZE &&
+	       resp_key_matches(kept, (struct resp_word){ pattern.at, behind_star });
+}
+
+static enum resp_key_match match_shortened(uint8_t database, struct resp_word stored,
+					   struct resp_word pattern)
+{
+	const struct resp_word listed = resp_key_listed(stored);
+	const struct resp_word kept = { listed.at, listed.size - TAIL_SIZE };
+	uint8_t name[RESP_PATTERN_SIZE_MAX], room[WIRE_KEY_SIZE_MAX];
+	struct resp_word literal = { name, 0 };
+
+	if (!may_match_some_end(kept, pattern))
+		return RESP_KEY_DIFFERS;
+	literal.size = read_literal(pattern, name);
+	if (literal.size == 0)
+		return matches_every_end(kept, pattern) ? RESP_KEY_MATCHES : RESP_KEY_UNDECIDED;
+	/* The pattern spells out a whole name, so the digest decides. */
+	return resp_word_compare(resp_key_build(database, literal, room), stored) == 0
+		       ? RESP_KEY_MATCHES
+		       : RESP_KEY_DIFFERS;
+}
+
+enum resp_key_match resp_key_match_stored(uint8_t database, struct resp_word stored,
+					  struct resp_word pattern)
+{
+	if (resp_key_is_shortened(stored))
+		return match_shortened(database, stored, pattern);
+	return resp_key_matches(resp_key_listed(stored), pattern) ? RESP_KEY_MATCHES
+								  : RESP_KEY_DIFFERS;
 }

@@ -18,6 +18,10 @@
 #define RESP_DATABASES DATABASE_COUNT
 #define RESP_KEY_MARK DATABASE_MARK
 #define RESP_PATTERN_SIZE_MAX 512u
+/* A shortened key keeps this many bytes, among them the two of its database if it has those. */
+constexpr uint32_t RESP_KEY_KEPT_SIZE = 217;
+/* Every shortened key keeps at least this many bytes of its name. */
+constexpr uint32_t RESP_KEY_KNOWN_SIZE_MIN = RESP_KEY_KEPT_SIZE - 2;
 
 struct resp_word resp_key_build(uint8_t database, struct resp_word key,
 				uint8_t room[WIRE_KEY_SIZE_MAX]);
@@ -36,6 +40,14 @@ static inline struct resp_word resp_key_stored(uint8_t database, struct resp_wor
 	return resp_key_build(database, key, room);
 }
 
+/* Returns whether the stored key has the form of a shortened one. A client may also have chosen
+ * such a name itself.
+ */
+static inline bool resp_key_is_shortened(struct resp_word stored)
+{
+	return stored.size == WIRE_KEY_SIZE_MAX && stored.at[RESP_KEY_KEPT_SIZE] == RESP_KEY_MARK;
+}
+
 /* Returns the name under which a stored key is listed. Commands with that name reach the key, also
  * if it was shortened.
  */
@@ -51,5 +63,18 @@ void resp_key_select(struct wire_keys *request, uint8_t database, struct resp_wo
  * byte that stands for itself. The time is at most the product of both sizes.
  */
 bool resp_key_matches(struct resp_word key, struct resp_word pattern);
+
+enum [[nodiscard]] resp_key_match {
+	RESP_KEY_DIFFERS,
+	RESP_KEY_MATCHES,
+	/* The answer depends on the end of a shortened key, which is not stored. */
+	RESP_KEY_UNDECIDED,
+};
+
+/* Matches the pattern against the name that the client has given to a stored key of 'database'. The
+ * pattern has at most RESP_PATTERN_SIZE_MAX bytes.
+ */
+enum resp_key_match resp_key_match_stored(uint8_t database, struct resp_word stored,
+					  struct resp_word pattern);
 
 #endif

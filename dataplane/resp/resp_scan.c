@@ -33,6 +33,11 @@
 /* A short request is charged as so much time. */
 #define SHORT_NS 1000u
 
+#define UNDECIDED_PATTERN                                                                          \
+	"ERR the pattern cannot be decided for a key of over 248 bytes, whose end is not stored: " \
+	"match only its first 215 bytes, as in 'prefix*', or use shorter keys"
+static_assert(RESP_KEY_KNOWN_SIZE_MIN == 215, "the error names this size");
+
 /* SCAN's cursor has 53 bits, which JavaScript's numbers hold: epoch 13 | position 28 | partition 12
  */
 #define POSITION_SHIFT 12
@@ -311,13 +316,20 @@ static bool is_good(struct resp_scan *scan, const struct proxy_request *request)
 	return is_done;
 }
 
-static void match_key(const struct resp_scan *scan, struct visit *visit)
+/* Collects the visit's next key if it matches. A key for which that cannot be decided fails the
+ * scan, because a client would otherwise miss it, or delete it by mistake.
+ */
+static void match_key(struct resp_scan *scan, struct visit *visit)
 {
 	const uint8_t *at = visit->keys + visit->done_size;
-	const struct resp_word key = resp_key_listed((struct resp_word){ at + 1, *at });
+	const struct resp_word stored = { at + 1, *at }, key = resp_key_listed(stored);
+	const enum resp_key_match match =
+		resp_key_match_stored(scan->database, stored, scan->pattern);
 
 	visit->done_size += 1u + *at;
-	if (!resp_key_matches(key, scan->pattern))
+	if (match == RESP_KEY_UNDECIDED)
+		scan->error = resp_refusal(FRONT_REFUSAL_MISSING, UNDECIDED_PATTERN);
+	if (match != RESP_KEY_MATCHES)
 		return;
 	resp_reply_encode(scan->front->host, &visit->found, resp_string(key.at, key.size), false);
 	visit->found_count++;
@@ -326,7 +338,7 @@ static void match_key(const struct resp_scan *scan, struct visit *visit)
 /* Collects the received keys that match the pattern. Returns false if the scan must wait for its
  * share of the thread's time. With a long pattern, that share is checked for each key.
  */
-static bool match_keys(const struct resp_scan *scan, struct visit *visit)
+static bool match_keys(struct resp_scan *scan, struct visit *visit)
 {
 	while (visit->done_size < visit->keys_size) {
 		const uint64_t began_ns = core_clock_read_ns(CLOCK_MONOTONIC);

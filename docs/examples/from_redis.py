@@ -23,6 +23,7 @@ import redis  # type: ignore[import]
 BATCH = 100
 DATABASES = 16
 FIELDS_MAX = 1000
+PREFIX_SIZE_MAX = 215
 VALUE_SIZE_MAX = 1 << 20
 
 
@@ -43,6 +44,11 @@ def judge_hash(source: Any, key: bytes, fields: dict[bytes, bytes]) -> Exception
     except redis.ResponseError as error:
         return ValueError(str(error))
     return None
+
+
+def is_shortened(key: bytes) -> bool:
+    """Godwit lists a long key as its beginning, the byte 0xff and a digest of 32 bytes."""
+    return len(key) in (248, 250) and key[-33] == 0xff
 
 
 def read(source: Any, keys: list[bytes]) -> Iterator[tuple[bytes, Any, int]]:
@@ -110,6 +116,11 @@ def ask(server: Any, section: str) -> dict[str, Any]:
         return {}
 
 
+@functools.cache
+def is_godwit(server: Any) -> bool:
+    return "godwit_version" in ask(server, "server")
+
+
 def client_like(source: Any, **changes: Any) -> Any:
     """Returns another client with the source's login and TLS."""
     pool = source.connection_pool
@@ -132,7 +143,7 @@ def read_slots(primaries: list[Any]) -> list[bytes]:
 
 def count_keys(source: Any) -> dict[int, int]:
     """Returns the number of keys in each database. Godwit's INFO would count them all as database 0."""
-    if "godwit_version" not in ask(source, "server"):
+    if not is_godwit(source):
         return {int(name[2:]): row["keys"] for name, row in ask(source, "keyspace").items() if name[2:].isdigit()}
     try:
         return {number: client_like(source, db=number).dbsize() for number in range(DATABASES)}
@@ -162,7 +173,9 @@ def delete_missing(source: Any, target: Any, prefixes: list[bytes]) -> int:
             questions.exists(key)
         missing = [key for key, exists in zip(keys, questions.execute()) if not exists]
         for key, value, _ in read(target, missing):
-            if isinstance(value, Exception) or stored_size(value) > VALUE_SIZE_MAX:
+            if is_shortened(key):
+                print(f"{key!r} stays, because the source may have it under its whole name", file=sys.stderr)
+            elif isinstance(value, Exception) or stored_size(value) > VALUE_SIZE_MAX:
                 print(f"{key!r} stays, because it may never have been in Godwit", file=sys.stderr)
             else:
                 count += target.delete(key)
@@ -173,8 +186,10 @@ def copy_server(source: Any, target: Any, prefixes: list[bytes], replaces: bool,
     for number, count in count_keys(source).items():
         if count and number != int(source.connection_pool.connection_kwargs.get("db", 0)):
             print(f"database {number} has {count} keys, which this run does not copy", file=sys.stderr)
+    loses_names = is_godwit(source) and not is_godwit(target)
     for keys in list_keys(source, prefixes):
-        for key, result in copy(source, target, keys, replaces):
+        lost = {key: ValueError("Godwit does not store the whole name of this key") for key in keys if loses_names and is_shortened(key)}
+        for key, result in itertools.chain(lost.items(), copy(source, target, [key for key in keys if key not in lost], replaces)):
             counts["failed" if isinstance(result, Exception) else "copied" if result else "skipped"] += 1
             if isinstance(result, Exception):
                 print(f"{key!r}: {result}", file=sys.stderr)
@@ -213,6 +228,8 @@ def read_arguments() -> argparse.Namespace:
     arguments = parser.parse_args()
     if arguments.delete_missing and not arguments.prefix:
         parser.error("--delete-missing needs a --prefix for the keys that have moved, or --prefix '' if all have")
+    if any(len(prefix) > PREFIX_SIZE_MAX for prefix in arguments.prefix):
+        parser.error(f"--prefix may have at most {PREFIX_SIZE_MAX} bytes, because Godwit stores no more of a long key")
     return arguments
 
 

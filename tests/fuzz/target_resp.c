@@ -43,7 +43,13 @@ static void check_key(struct resp_word key, struct resp_word pattern, uint8_t da
 	FUZZ_CHECK(stored.size > 0 && stored.size <= WIRE_KEY_SIZE_MAX);
 	FUZZ_CHECK(resp_word_compare(resp_key_stored(database, listed, other), stored) == 0);
 	resp_key_select(&selection, database, pattern, other);
-	if (resp_key_matches(listed, pattern))
+	if (pattern.size <= RESP_PATTERN_SIZE_MAX) {
+		const enum resp_key_match match = resp_key_match_stored(database, stored, pattern);
+
+		FUZZ_CHECK(match == RESP_KEY_UNDECIDED ||
+			   (match == RESP_KEY_MATCHES) == resp_key_matches(key, pattern));
+	}
+	if (resp_key_matches(key, pattern))
 		FUZZ_CHECK(stored.size >= selection.prefix_size &&
 			   memcmp(stored.at, other, selection.prefix_size) == 0);
 }

@@ -66,6 +66,27 @@ old.expire("hash", 10 ** 8), old.set("brief", 1, px=600500)'
 	with_python "old, new = new, old$compare"
 }
 
+test_tools_do_not_guess_the_end_of_a_long_key() {
+	local key command
+	key=a:$(printf %0300d 1)
+	net_create a
+	lone_node
+	start_old
+	old set "$key" old >"$WORK/output"
+	expect_outcome 0 'stays, because the source may have it.*0 keys deleted' \
+		from_redis $OLD redis://127.0.0.1 --prefix a: --delete-missing
+	expect_equal "the key" "$(cli get "$key")" old
+	expect_outcome 1 'does not store the whole name.*0 keys copied, 1 failed' from_redis redis://127.0.0.1 $OLD --replace
+	expect_equal "keys of the old server" "$(old keys '*')" "$key"
+	expect_outcome 2 'at most 215 bytes' from_redis redis://127.0.0.1 $OLD --prefix "${key:0:216}"
+	expect_outcome 2 'at most 215 bytes' copy $OLD --prefix "${key:0:216}" --delete-missing
+	expect_equal "a prefix within the stored bytes" "$(at 1 count "${key:0:217}")" 1
+	expect_equal "a long prefix of other keys" "$(at 1 count "b${key:0:230}")" 0
+	for command in keys count largest export; do
+		expect_outcome 5 'prefix cannot be decided.*at most 217 bytes' at 1 "$command" "${key:0:218}"
+	done
+}
+
 test_what_does_not_fit_godwit_is_named() {
 	local reason
 	net_create a

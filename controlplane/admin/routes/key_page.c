@@ -10,6 +10,7 @@
 
 #include "controlplane/util/json_bytes.h"
 #include "controlplane/util/key_pack.h"
+#include "dataplane/resp/resp_key.h"
 #include "storage/snapshot/snapshot_scan.h"
 
 /* Items that are fetched from memory at once. */
@@ -35,6 +36,14 @@ static bool is_wanted(const struct item *item, const struct key_query *query)
 {
 	return item->key_size >= query->prefix_size &&
 	       memcmp(item_key(item), query->prefix, query->prefix_size) == 0;
+}
+
+/* Returns whether the item's key is shortened, and the prefix goes on behind its kept bytes. */
+static bool is_undecided(const struct item *item, const struct key_query *query)
+{
+	return query->prefix_size > RESP_KEY_KEPT_SIZE &&
+	       resp_key_is_shortened((struct resp_word){ item_key(item), item->key_size }) &&
+	       memcmp(item_key(item), query->prefix, RESP_KEY_KEPT_SIZE) == 0;
 }
 
 static int add_key(json_t *keys, const struct item *item, uint64_t now_ms)
@@ -95,7 +104,7 @@ static bool is_sent_whole(const struct item *item, const struct key_query *query
 }
 
 /* Walks until the page is full. Negative: out of memory. */
-static int64_t fill(struct key_walk *walk, const struct key_query *query, struct sink *sink)
+static int64_t fill(struct key_walk *walk, struct key_query *query, struct sink *sink)
 {
 	const struct item *items[GROUP];
 	int64_t found = 0;
@@ -105,8 +114,10 @@ static int64_t fill(struct key_walk *walk, const struct key_query *query, struct
 		uint32_t count = key_walk_next(walk, items, GROUP);
 
 		for (uint32_t i = 0; i < count; i++) {
-			if (!is_wanted(items[i], query))
+			if (!is_wanted(items[i], query)) {
+				query->is_undecided |= is_undecided(items[i], query);
 				continue;
+			}
 			found++;
 			if (sink->records && is_sent_whole(items[i], query))
 				sink->records_size += snapshot_scan_write_small(

@@ -31,6 +31,10 @@ struct key_query {
 	bool is_packed; /* tell them as key_pack.h has it */
 	/* A packed page has whole records for the items that are not stored in parts. */
 	bool has_values;
+	/* key_page_make() sets this if a long Redis key may begin with the prefix, but is stored without
+	 * the bytes that would tell. The page then lacks that key.
+	 */
+	bool is_undecided;
 };
 
 /* A page of the partition that the cursor names, which this node owns at 'epoch': {"keys": [...]}, {"count": N} or

@@ -12,6 +12,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/util/json_bytes.h"
 #include "dataplane/dataplane_copies.h"
+#include "dataplane/resp/resp_key.h"
 
 /* A partition that is changing its owner is asked for again after so long. */
 #define MOVING_WAIT_MS 100
@@ -54,8 +55,14 @@ static void answer(const struct migration_routes *routes, struct key_query *quer
 			key_page_make(dataplane_partition(routes->dataplane, partition),
 				      routes->reader, cluster_table_epoch(owners, partition),
 				      item_clock_now_ms(cluster_clock(routes->cluster)), query);
-	if (reply->json)
+	if (query->is_undecided) {
+		admin_reply_error(reply, 400,
+				  "the prefix cannot be decided for a long Redis key, whose end is "
+				  "not stored: give a prefix of at most %u bytes",
+				  RESP_KEY_KEPT_SIZE);
+	} else if (reply->json) {
 		add_next(reply->json, &query->cursor, owners->partition_count);
+	}
 }
 
 /* Takes packed keys out of the page; NULL if it has none. */
@@ -163,7 +170,7 @@ static void find_page(const struct migration_routes *routes, struct key_query *q
 	owner = membership_find(routes_members(routes), id);
 	if (id == routes_self(routes)->id) {
 		answer(routes, query, reply);
-		if (query->is_packed)
+		if (query->is_packed && !query->is_undecided)
 			json_object_set_new(
 				reply->json, "cluster_id",
 				hex_json(gossip_cluster_id(cluster_gossip(routes->cluster))));

@@ -10,6 +10,7 @@
 
 #include "controlplane/ctl/source/source_copy.h"
 #include "controlplane/util/tls_context.h"
+#include "dataplane/resp/resp_key.h"
 
 /* The password is the first line as it stands, since another server's may have any characters. */
 static enum ctl_exit read_password(struct ctl *ctl, const char *path,
@@ -64,6 +65,12 @@ static enum ctl_exit take_prefixes(struct ctl *ctl, struct copy_order *order, in
 			return command_usage(
 				ctl, "--prefix must not be empty, and may be given %u times",
 				COPY_PREFIXES_MAX);
+		if (strlen(prefix) > RESP_KEY_KNOWN_SIZE_MIN)
+			return command_usage(
+				ctl,
+				"--prefix may have at most %u bytes, because the cluster "
+				"stores no more of a long key",
+				RESP_KEY_KNOWN_SIZE_MIN);
 		order->prefixes[order->prefix_count++] = prefix;
 	}
 	return CTL_OK;

@@ -169,6 +169,103 @@ static void an_earlier_release_gets_short_pages(void)
 	end(story);
 }
 
+/* ---- long keys ---- */
+
+#define UNDECIDED "-ERR the pattern cannot be decided~shorter keys "
+
+static void a_pattern_that_needs_the_end_of_a_long_key_is_refused(void)
+{
+	static const struct {
+		const char *pattern;
+		const char *reply;
+	} cases[] = {
+		{ "*", "*2 ~" },
+		{ "page:*", "*2 ~" },
+		{ "p?[a-h]e:0*", "*1 $2~" },
+		{ "*:00*", "*1 $2~" },
+		{ "page:*?", "*2 ~" },
+		{ "user:*:7", "*0 " },
+		{ "page:[a-z]*7", "*1 $12 page:a:user7 " },
+		{ "page:?:user7", "*1 $12 page:a:user7 " },
+		{ "page:*:user7", UNDECIDED },
+		{ "*user*", UNDECIDED },
+		{ "*7", UNDECIDED },
+		{ "'page:*\\*'", UNDECIDED },
+		{ "page:*[*]", UNDECIDED },
+	};
+	struct story *story = begin(2, 1);
+
+	for (uint32_t database = 0; database < 2; database++) {
+		check(story, text("SELECT %u\nSET page:a:user7 x\nKEYS *7\n", database),
+		      "+OK +OK *1 ~");
+		check(story, text("SET page:%0300u:user7 x\n", 0u), "+OK ");
+		for (uint32_t i = 0; i < RTE_DIM(cases); i++)
+			check(story, text("KEYS %s\n", cases[i].pattern), cases[i].reply);
+		check(story, "SCAN 0 MATCH page:*:user7 COUNT 100\n", UNDECIDED);
+		check(story, "SCAN 0 MATCH page:*:user7 COUNT 100 TYPE hash\n", "*2 $1 0 *0 ");
+		check(story, text("KEYS page:%0210u*\n", 0u), "*1 ~");
+		check(story, text("KEYS page:%0213u*\n", 0u), UNDECIDED);
+		check(story, text("KEYS page:%0300u:user7\n", 0u), "*1 ~");
+		check(story, text("KEYS page:%0300u:user8\n", 0u), "*0 ");
+		check(story, text("KEYS page:%0300u:user?\n", 0u), UNDECIDED);
+	}
+	end(story);
+}
+
+static uint32_t draw(uint64_t *state, uint32_t count)
+{
+	*state = *state * UINT64_C(6364136223846793005) + 1;
+	return (uint32_t)(*state >> 33) % count;
+}
+
+/* Makes a pattern from the key: it replaces some bytes by wildcards, and may end early. */
+static struct resp_word draw_pattern(uint64_t *state, struct resp_word key, uint8_t *room)
+{
+	static const char *const pieces[] = { "*", "*", "?", "[ab]", "[^a]", "\\*", "b", "*?" };
+	const uint32_t end = draw(state, 2) ? key.size : draw(state, key.size);
+	uint8_t *at = room;
+
+	for (uint32_t i = 0; i < end; i++) {
+		if (draw(state, 150) > 0) {
+			*at++ = key.at[i];
+			continue;
+		}
+		at = (uint8_t *)stpcpy((char *)at, pieces[draw(state, RTE_DIM(pieces))]);
+		i += at[-1] == '*' ? draw(state, 300) : 0;
+	}
+	if (draw(state, 2))
+		at = (uint8_t *)stpcpy((char *)at, pieces[draw(state, RTE_DIM(pieces))]);
+	return (struct resp_word){ room, (uint32_t)(at - room) };
+}
+
+static void a_decided_pattern_agrees_with_the_whole_key(void)
+{
+	uint32_t counts[RESP_KEY_UNDECIDED + 1] = {}, wrong_count = 0;
+	uint64_t state = 1;
+
+	for (uint32_t i = 0; i < 30000; i++) {
+		uint8_t bytes[300], room[WIRE_KEY_SIZE_MAX], pattern_room[RESP_PATTERN_SIZE_MAX];
+		const struct resp_word key = { bytes, 240 + draw(&state, 60) };
+		const uint8_t database = (uint8_t)draw(&state, 2);
+
+		for (uint32_t j = 0; j < key.size; j++)
+			bytes[j] = (uint8_t)"aaab\xff"[draw(&state, 5)];
+		const struct resp_word pattern = draw_pattern(&state, key, pattern_room);
+
+		/* Half of the keys differ in one byte from the one that the pattern was made for. */
+		bytes[draw(&state, key.size)] ^= (uint8_t)(3 * draw(&state, 2));
+		const enum resp_key_match match = resp_key_match_stored(
+			database, resp_key_stored(database, key, room), pattern);
+
+		counts[match]++;
+		wrong_count += match != RESP_KEY_UNDECIDED &&
+			       (match == RESP_KEY_MATCHES) != resp_key_matches(key, pattern);
+	}
+	CU_ASSERT_EQUAL(wrong_count, 0);
+	for (uint32_t i = 0; i < RTE_DIM(counts); i++)
+		CU_ASSERT(counts[i] > 1000);
+}
+
 /* ---- several clients at once ---- */
 
 struct client {
@@ -308,6 +405,8 @@ int main(void)
 		UNIT_TEST(flushed_keys_never_count),
 		UNIT_TEST(a_listing_takes_long_pages),
 		UNIT_TEST(an_earlier_release_gets_short_pages),
+		UNIT_TEST(a_pattern_that_needs_the_end_of_a_long_key_is_refused),
+		UNIT_TEST(a_decided_pattern_agrees_with_the_whole_key),
 		UNIT_TEST(a_count_fits_at_the_end_of_a_datagram),
 		UNIT_TEST(many_scans_share_the_memory_for_their_replies),
 		UNIT_TEST(many_listings_of_all_keys_wait_their_turn),
