@@ -145,11 +145,40 @@ bool resp_slot_add_invalidation(struct resp_session *session, struct resp_word k
 
 /* ---- carrying out ---- */
 
+/* Looks the keys of this slot and of those that wait behind it up together, only to load their items
+ * into the CPU's cache. The slots run one at a time, so each would otherwise wait for memory alone.
+ */
+static void prefetch_items(struct front_slot *next)
+{
+	const struct front_host *host = resp_session_of((struct resp_slot *)next)->front.host;
+	struct shard_batch batch;
+
+	batch.count = 0;
+	for (uint32_t i = 0; next && i < SHARD_BATCH_MAX; i++, next = next->younger) {
+		struct resp_slot *slot = (struct resp_slot *)next;
+		struct resp_word key;
+
+		slot->is_prefetched = true;
+		if (next->request.datagram)
+			key.at = proxy_request_key(&next->request, &key.size);
+		else if (resp_key_is_stored_as_is(slot->batch->database, slot->tasks->key))
+			key = slot->tasks->key;
+		else
+			continue;
+		front_read_add(host, &batch, key.at, key.size,
+			       next->hash & (host->partition_count - 1));
+	}
+	if (batch.count > 1)
+		front_read(host, &batch);
+}
+
 void resp_slot_begin(struct front_slot *front)
 {
 	struct resp_slot *slot = (struct resp_slot *)front;
 	uint8_t room[WIRE_KEY_SIZE_MAX];
 
+	if (!slot->is_prefetched && front->younger && front->younger->hash != front->hash)
+		prefetch_items(front);
 	resp_update_join(slot, resp_key_stored(slot->batch->database, slot->tasks->key, room));
 	if (unlikely(front_slot_has_waited_in_vain(front)))
 		slot->end_ms = 0;

@@ -210,6 +210,8 @@ struct resp_slot {
 	 * This is valid only with 'front.is_large'.
 	 */
 	bool is_local;
+	/* The slot's item was looked up while the slot waited in its key queue. */
+	bool is_prefetched;
 	union {
 		/* The slot owns this transfer of a large value, which may be NULL. This is valid
 		 * only with 'front.is_large'.
@@ -401,7 +403,7 @@ static inline struct resp_slot *resp_session_add(struct resp_session *session,
 
 	slot->kind = (uint8_t)kind;
 	slot->is_resp3 = session->is_resp3;
-	slot->is_done = false;
+	slot->is_done = slot->is_prefetched = false;
 	slot->tasks = NULL;
 	slot->batch = session->batch;
 	slot->own.reply = resp_nothing();
