@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "dataplane/client/client.h"
+#include "dataplane/client/client_batch_order.h"
 #include "dataplane/wire/wire_partition.h"
 #include "storage/base/limits.h"
 
@@ -55,9 +56,13 @@ static struct client_value *take_last_values(struct godwit *client)
 	return values;
 }
 
+static describe_operation describe_get;
+
 static size_t run(struct godwit *client, describe_operation *describe, const void *source,
 		  size_t count, struct godwit_result *results)
 {
+	const bool has_order = count > 1 && describe != describe_get;
+	struct client_batch_order order = { 0 };
 	struct client_value *last_values = take_last_values(client);
 	size_t ok_count = 0;
 
@@ -67,17 +72,23 @@ static size_t run(struct godwit *client, describe_operation *describe, const voi
 		return 0;
 	}
 	client_begin_call(client);
+	if (has_order)
+		client_batch_order_init(&order, count);
 	for (size_t i = 0; i < count; i++) {
 		struct godwit_operation operation = { 0 };
 		enum godwit_status status;
+		size_t pending_max = BATCH_PENDING_MAX;
 
-		while (client->blocked >= BATCH_PENDING_MAX)
-			wait_for_one(client);
 		describe(source, i, &operation);
+		if (has_order && client_batch_order_add(&order, &operation))
+			pending_max = 1;
+		while (client->blocked >= pending_max)
+			wait_for_one(client);
 		status = submit_when_possible(client, &operation, &results[i]);
 		if (status != GODWIT_OK)
 			results[i] = client_failure(status);
 	}
+	client_batch_order_fini(&order);
 	client_values_free(last_values);
 	while (client->blocked)
 		wait_for_one(client);

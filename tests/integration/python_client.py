@@ -192,6 +192,9 @@ def batches(address):
         equal("delete_many", client.delete_many(["schlüssel:1", "schlüssel:2", "absent"]), 2)
         equal("execute", client.execute([operation.get("schlüssel:1"), operation.increment("m", 1, 5), operation.delete("schlüssel:3"),
                                          operation.get("schlüssel:7")]), [None, 5, True, items["schlüssel:7"]])
+        large, read = operation.set("k", bytes(900_000)), operation.get("k")
+        equal("one key's order", client.execute([read, large, read, large, operation.delete("k"), read])[::2], [None, bytes(900_000), True])
+        equal("its last write", client.get("k"), None)
         error = raises(godwit.TooLargeError, lambda: client.set_many({"a": b"1", "large": bytes(2 << 20), "b": b"2"}))
         equal("kinds", [type(result).__name__ for result in error.results], ["int", "TooLargeError", "int"])
         equal("the others", client.get_many(["a", "b", "large"]), {"a": b"1", "b": b"2"})

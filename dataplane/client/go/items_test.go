@@ -135,6 +135,16 @@ func TestBatches(t *testing.T) {
 	}
 }
 
+func TestABatchKeepsTheOrderOfEachKey(t *testing.T) {
+	c := open(t, godwit.Options{})
+	large := godwit.Op{Kind: godwit.OpSet, Key: "k", Value: make([]byte, 900_000)}
+	read := godwit.Op{Kind: godwit.OpGet, Key: "k"}
+	results := must(c.Batch(ctx, []godwit.Op{read, large, read, large, {Kind: godwit.OpDelete, Key: "k"}}))
+	is(t, results[0].Err, godwit.ErrNotFound)
+	equal(t, len(results[2].Value), len(large.Value))
+	equal(t, len(must(c.GetMany(ctx, []string{"k"}))), 0)
+}
+
 func TestEachOperationOfABatchFailsAlone(t *testing.T) {
 	c := open(t, godwit.Options{})
 	must(c.Set(ctx, "text", []byte("abc"), 0))

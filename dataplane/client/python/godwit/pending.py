@@ -12,7 +12,7 @@ from godwit import native, operation
 from godwit.batch import spans_of
 from godwit.errors import error_of, failure_of
 from godwit.handle import Handle
-from godwit.native import LIBRARY, Status
+from godwit.native import LIBRARY, Opcode, Status
 from godwit.operation import Operation
 
 # A call with more operations submits them in parts of this size, so that none waits its time-out away behind the others.
@@ -21,6 +21,18 @@ COMPLETIONS_MAX = 1024
 # The tag of an operation has the number of its call above these bits, and its index in the call in them.
 INDEX_BITS = 28
 INDEX_MASK = (1 << INDEX_BITS) - 1
+# Operations on one key may pass each other if both are reads, or both are increments.
+PASSING = {Opcode.GET: "read", Opcode.GET_FLAGS: "read", Opcode.EXISTS: "read", Opcode.TTL: "read", Opcode.INCREMENT: "increment"}
+
+
+def end_of_stage(operations: list[Operation[Any]], start: int, end: int) -> int:
+    """Returns the index of the first operation that has to wait for an earlier one on its key, or 'end'."""
+    kinds: dict[bytes, object] = {}
+    for index in range(start, end):
+        kind = PASSING.get(operations[index].native.opcode, index)
+        if kinds.setdefault(operations[index].key, kind) != kind:
+            return index
+    return end
 
 
 class Work:
@@ -143,6 +155,7 @@ class Pending:
             spans, _joined = spans_of(work.keys[start:end])
             enqueue, address, size = LIBRARY.godwit_enqueue_gets, spans.buffer_info()[0], 2 * spans.itemsize
         else:
+            end = end_of_stage(work.operations, start, end)
             packed = bytearray().join([wanted.native for wanted in work.operations[start:end]])
             enqueue, address = LIBRARY.godwit_enqueue, ctypes.addressof(ctypes.c_char.from_buffer(packed))
             size = ctypes.sizeof(native.Operation)
