@@ -40,6 +40,8 @@ struct tls_stream {
 	uint32_t key_updates;
 	/* The handshake is complete, and nothing has failed since. */
 	bool is_open;
+	/* A write has failed. What the peer has sent before can still be read. */
+	bool has_write_failed;
 	/* The socket had no more bytes in this read. */
 	bool is_drained;
 	/* The client sends nothing more. */
@@ -167,7 +169,7 @@ void tls_stream_destroy(struct tls_stream *stream)
 {
 	if (!stream)
 		return;
-	if (stream->is_open)
+	if (stream->is_open && !stream->has_write_failed)
 		SSL_shutdown(stream->ssl);
 	SSL_free(stream->ssl);
 	ERR_clear_error();
@@ -305,7 +307,7 @@ ssize_t tls_stream_write(struct tls_stream *stream, const void *bytes, size_t si
 {
 	size_t done = 0;
 
-	if (!stream->is_open)
+	if (!stream->is_open || stream->has_write_failed)
 		return fail_with(EPIPE);
 	if (stream->unsent_size > 0) {
 		const ssize_t sent =
@@ -319,7 +321,7 @@ ssize_t tls_stream_write(struct tls_stream *stream, const void *bytes, size_t si
 	forget_errors();
 	done += write_records(stream, (const uint8_t *)bytes + done, size - done);
 	if (done < size && SSL_get_error(stream->ssl, 0) != SSL_ERROR_WANT_WRITE) {
-		stream->is_open = false;
+		stream->has_write_failed = true;
 		return fail_with(EPIPE);
 	}
 	stream->has_more |= stream->read_awaits_write && done > 0;

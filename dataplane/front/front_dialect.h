@@ -375,6 +375,8 @@ struct front_session {
 	 * shrinks with each slow one. It helps to choose the session's queue for CPU time.
 	 */
 	uint8_t credit;
+	/* The last so many costly commands have run long. */
+	uint8_t long_run_count;
 	/* No further command begins until the reply slot of front_slot_hold() is removed. */
 	bool is_held;
 	/* The dialect can go on when so many bytes of input are there. */

@@ -234,6 +234,8 @@ void front_memory_return_loan(struct front_host *host);
  * when it may ask again.
  */
 bool front_time_ask(const struct front_session *session, struct front_waker waker);
+/* Whether the session's recent costly commands have run long. */
+bool front_time_is_costly(const struct front_session *session);
 /* Charges the session 'ns' for a costly command that front_time_ask() has allowed. */
 void front_time_count(struct front_session *session, uint64_t ns);
 /* Notes that a script was stopped at a limit after 'ns'. If its session has done that before, all

@@ -53,6 +53,8 @@ struct connection {
 	bool is_shut;
 	/* The client sends nothing more. */
 	bool has_ended;
+	/* The client has gone, and its replies are dropped while its writes go on. */
+	bool drops_replies;
 	/* The socket is closed. The struct remains until the commands that have begun are finished. */
 	bool is_lost;
 	/* The connection is in the front's list 'to_serve'. */

@@ -20,6 +20,8 @@
 #define LONG_RUN_CREDITS 4u
 #define CREDIT_MIN 2u
 #define CREDIT_MAX 16u
+/* A session is costly after so many long runs in a row. The first runs of a new script are slow. */
+#define LONG_RUNS_MAX 4u
 #define DEBT_US_MAX 1000000u
 #define REST_FACTOR 3u
 
@@ -40,6 +42,11 @@ static uint8_t time_kind_of(const struct front_session *session)
 	if (session->is_listing || debt_us_of(session) >= BRIEF_SHARE * BRIEF_BURST_US)
 		return FRONT_TIME;
 	return session->credit >= CREDIT_MIN ? FRONT_BRIEF_TIME : FRONT_TRIAL_TIME;
+}
+
+bool front_time_is_costly(const struct front_session *session)
+{
+	return session->has_overrun || session->long_run_count == LONG_RUNS_MAX;
 }
 
 static bool has_time(const struct front_host *host, uint8_t kind)
@@ -81,6 +88,9 @@ void front_time_count(struct front_session *session, uint64_t ns)
 		session->credit = (uint8_t)RTE_MIN(session->credit + 1u, CREDIT_MAX);
 	else
 		session->credit -= (uint8_t)RTE_MIN((uint32_t)session->credit, LONG_RUN_CREDITS);
+	session->long_run_count =
+		ns <= SHORT_RUN_NS ? 0
+				   : (uint8_t)RTE_MIN(session->long_run_count + 1u, LONG_RUNS_MAX);
 	session->has_overrun &= session->credit < CREDIT_MAX;
 	debt_us += BRIEF_SHARE * (session->credit > 0 ? RTE_MIN(ns, SHORT_RUN_NS) : ns) / 1000;
 	pools->queues[pools->time.running].used += ns;

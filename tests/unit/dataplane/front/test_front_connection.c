@@ -66,6 +66,23 @@ static void a_long_transaction_or_command_is_finished(void)
 	}
 }
 
+static void a_client_may_send_its_writes_and_close(void)
+{
+	int client;
+
+	open_front(2);
+	story->node.settings.orders[DIALECT_RESP] = FRONT_ORDER_CONNECTION;
+	client = connect_saying(
+		&resp_dialect,
+		for_all_keys("", "SET ", " 1\n", "EVAL redis.call([[del]],KEYS[1]) 1 a\n"), 1);
+	shutdown(client, SHUT_RDWR);
+	take_turns(5000);
+	CU_ASSERT_EQUAL(front->connection_count, 0);
+	CU_ASSERT_TRUE(has_keys(KEY_COUNT));
+	CU_ASSERT_TRUE(is_served("EXISTS a\n", ":0\r\n", 10));
+	close_front();
+}
+
 static void the_reads_of_a_client_that_has_left_are_skipped(void)
 {
 	uint64_t count;
@@ -195,6 +212,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_long_transaction_or_command_is_finished),
+		UNIT_TEST(a_client_may_send_its_writes_and_close),
 		UNIT_TEST(the_reads_of_a_client_that_has_left_are_skipped),
 		UNIT_TEST(a_command_of_several_steps_is_finished),
 		UNIT_TEST(a_value_is_stored_only_if_it_has_arrived_whole),
