@@ -77,6 +77,21 @@ static int split_exponent(lua_State *lua)
 	return 2;
 }
 
+/* Implements math.random() by Lua's own function, which is its upvalue. That would answer a limit of
+ * 0 with 64 random bits, so a single limit gets its lower one.
+ */
+static int draw(lua_State *lua)
+{
+	if (lua_gettop(lua) == 1) {
+		lua_pushinteger(lua, 1);
+		lua_insert(lua, 1);
+	}
+	lua_pushvalue(lua, lua_upvalueindex(1));
+	lua_insert(lua, 1);
+	lua_call(lua, lua_gettop(lua) - 1, 1);
+	return 1;
+}
+
 /* Pushes a table with the parts of Lua's own library that scripts get. */
 static void push_borrowed(lua_State *lua)
 {
@@ -96,6 +111,9 @@ static void push_borrowed(lua_State *lua)
 	lua_remove(lua, -2);
 	resp_lua_number_adapt(lua, "min", "n");
 	resp_lua_number_adapt(lua, "max", "n");
+	lua_getfield(lua, -1, "random");
+	lua_pushcclosure(lua, draw, 1);
+	lua_setfield(lua, -2, "random");
 	resp_lua_number_adapt(lua, "random", "i");
 }
 

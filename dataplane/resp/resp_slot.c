@@ -46,6 +46,27 @@ static inline void note_write(struct resp_session *session, const struct resp_sl
 						     (session->front.host->partition_count - 1)));
 }
 
+/* Key queues know only a stored key's hash slot, and a shortened key may have lost its hash tag. A
+ * cluster client with such a key therefore gets the order of its whole connection, as soon as its
+ * earlier commands are done. Returns false until then.
+ */
+static inline bool may_order(struct front_session *front, struct resp_word key)
+{
+	uint8_t room[WIRE_KEY_SIZE_MAX];
+	struct resp_word stored;
+	size_t tag_size = key.size;
+
+	if (likely(key.size <= WIRE_KEY_SIZE_MAX - 2) || front->order != FRONT_ORDER_SLOT)
+		return true;
+	stored = resp_key_stored(((struct resp_session *)front)->database, key, room);
+	if (wire_slot_tag(key.at, &tag_size) == key.at ||
+	    wire_slot_of_stored(stored.at, stored.size) == wire_slot_of(key.at, key.size))
+		return true;
+	if (!front->first)
+		front->order = FRONT_ORDER_CONNECTION;
+	return !front->first;
+}
+
 enum front_asked resp_slot_ask(struct resp_session *session, struct resp_word key,
 			       const struct resp_action *action, uint32_t permits)
 {
@@ -55,6 +76,8 @@ enum front_asked resp_slot_ask(struct resp_session *session, struct resp_word ke
 	enum front_asked asked;
 	struct resp_slot *slot;
 
+	if (!may_order(&session->front, key))
+		return FRONT_NOT_NOW;
 	if (!resp_action_shortcut(action, &op, numbers) ||
 	    (action->verb == RESP_SET && !proxy_fits(session->front.host->proxy, &op)))
 		return FRONT_TO_QUEUE;
@@ -103,7 +126,8 @@ bool resp_slot_add_next(struct resp_session *session)
 	if (!task->next && !batch->is_watching)
 		asked = resp_slot_ask(session, task->key, &task->action,
 				      is_same_command ? FRONT_SAME_COMMAND : FRONT_MAY_QUEUE);
-	if (asked == FRONT_NOT_NOW)
+	if (asked == FRONT_NOT_NOW ||
+	    (asked == FRONT_TO_QUEUE && !may_order(&session->front, task->key)))
 		return false;
 	if (unlikely(task->is_deferred))
 		resp_unlock_note_begun(batch);

@@ -22,18 +22,19 @@ static bool may_remove(const struct front_host *host, const struct resp_action *
 	       (action->verb == RESP_EVAL && !(action->options & RESP_ONLY_READS));
 }
 
-/* Returns the last task on the key of 'first' that may remove it. Returns NULL if there is none, or
- * if a later task stores the key again.
+/* Returns the task at whose place the tasks on the key of 'first' run as an unlock, or NULL. That is
+ * the last one that may remove the key, unless a later task stores it again.
  */
-static struct resp_task *find_unlock(const struct front_host *host, struct resp_task *first)
+static struct resp_task *find_unlock(const struct front_session *session, struct resp_task *first)
 {
+	const bool is_ordered = session->order != FRONT_ORDER_KEY;
 	struct resp_task *unlock = NULL;
 
 	for (struct resp_task *task = first; task; task = task->next) {
-		if (may_remove(host, &task->action))
+		if (may_remove(session->host, &task->action))
 			unlock = task;
 		else if (RESP_VERB(task->action.verb) & RESP_VERBS(RESP_SET, RESP_HINCR_FLOAT))
-			unlock = NULL;
+			unlock = is_ordered && task != first ? task : NULL;
 	}
 	return unlock;
 }
@@ -74,7 +75,7 @@ void resp_unlock_plan(const struct resp_session *session)
 
 		if (!task->key.at || task->follows)
 			continue;
-		unlock = find_unlock(session->front.host, task);
+		unlock = find_unlock(&session->front, task);
 		if (!unlock)
 			continue;
 		task->is_deferred = unlock->is_unlock = true;

@@ -11,6 +11,9 @@
  * In two cases, an unlock waits only for the tasks before it: if commands for different keys keep
  * their order, and if the replies of many reads would pile up behind its own.
  *
+ * Where different keys keep their order, a key's last store counts as an unlock too, if earlier tasks
+ * name the key. So in GET version, SET page, SET version, the version is written last.
+ *
  * It runs on the thread that serves the connection.
  */
 #ifndef DATAPLANE_RESP_RESP_UNLOCK_H

@@ -45,7 +45,7 @@ static struct story *begin_remote(enum front_order order)
 	return story;
 }
 
-/* Sends the commands, in which $ stands for the lost key and % for the later one. */
+/* Sends the commands, in which $ stands for the lost key, % for the later one, and # for 300 digits. */
 static struct watched run(struct story *story, const char *commands, const char *lost_key,
 			  const char *later_key)
 {
@@ -54,6 +54,8 @@ static struct watched run(struct story *story, const char *commands, const char 
 	for (const char *at = commands; *at; at++) {
 		if (*at == '$' || *at == '%')
 			give_text(story, "%s", *at == '$' ? lost_key : later_key);
+		else if (*at == '#')
+			give_text(story, "%0300d", 0);
 		else
 			give(story, at, 1);
 	}
@@ -230,6 +232,36 @@ static void a_transaction_frees_its_lock_last_in_every_order(void)
 	}
 }
 
+static void a_transaction_writes_a_key_at_the_place_of_its_last_store(void)
+{
+	static const char *const rows[] = { "GET %\nSET $ 1\nSET % 1", "SET % 0\nSET $ 1\nSET % 1",
+					    "SET $ 1\nSET % 1\nEXPIRE $ 60" };
+
+	for (size_t i = 0; i < 2 * RTE_DIM(rows); i++) {
+		struct story *story =
+			begin_remote(i % 2 ? FRONT_ORDER_SLOT : FRONT_ORDER_CONNECTION);
+
+		CU_ASSERT(
+			!run(story, text("MULTI\n%s\nEXEC\n", rows[i / 2]), "{t}page", "{t}version")
+				 .is_sent);
+		end(story);
+	}
+}
+
+static void a_shortened_key_keeps_the_order_of_its_hash_tag(void)
+{
+	static const char *const rows[] = { "SET $#{t} 1\nSET %{t} 1\n",
+					    "SET ${t} 1\nSET %#{t} 1\n",
+					    "SET ${t} 1\nMULTI\nINCR %#{t}\nTTL %#{t}\nEXEC\n" };
+
+	for (size_t i = 0; i < RTE_DIM(rows); i++) {
+		struct story *story = begin_remote(FRONT_ORDER_SLOT);
+
+		CU_ASSERT(!run(story, rows[i], "lost-key", "later-key").has_passed);
+		end(story);
+	}
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -242,6 +274,8 @@ int main(void)
 		UNIT_TEST(writes_for_one_partition_travel_together),
 		UNIT_TEST(a_pipeline_waits_only_once_for_a_silent_owner),
 		UNIT_TEST(a_transaction_frees_its_lock_last_in_every_order),
+		UNIT_TEST(a_transaction_writes_a_key_at_the_place_of_its_last_store),
+		UNIT_TEST(a_shortened_key_keeps_the_order_of_its_hash_tag),
 		{ nullptr, nullptr },
 	};
 

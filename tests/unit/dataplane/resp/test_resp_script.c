@@ -206,6 +206,7 @@ static void a_script_reaches_nothing_and_leaves_nothing(void)
 		check(story, text("EVAL 'return %s()' 0\n", names[i]), "-ERR ~scripts have no ~");
 	check_stopped(story, "return ('a'):rep(3)", "-ERR ~attempt to call a nil value~");
 	check_stopped(story, "math.randomseed(1)", "-ERR ~scripts have no 'randomseed' ");
+	check_stopped(story, "math.random(0)", "-ERR ~interval is empty~");
 	check_stopped(story, "x = 1", "-ERR ~readonly~");
 	check_stopped(story, "redis.call = 1", "-ERR ~readonly~");
 	check_stopped(story, "math.floor = 1", "-ERR ~readonly~");
