@@ -94,7 +94,7 @@ test_what_does_not_fit_godwit_is_named() {
 	printf '%s\n' 'set good 1' 'lpush queue a' "hset wide $(seq -s ' ' 2002)" 'setrange huge 2000000 x' 'eval return 0' multi exec 'select 20' 'set far 1' | old >"$WORK/output"
 	lone_node
 	expect_outcome 1 'calls of lpush: Godwit lacks this.*eval: a script.*check has failed: 1 items would be copied' copy $OLD --check
-	expect_match "the check" "$(cat "$WORK/output")" 'multi: .*not changed atomically, even with one hash tag.*half done'
+	expect_match "the check" "$(cat "$WORK/output")" 'multi: .*none is atomic, even with one hash tag.*half done'
 	expect_outcome 0 'lpush: .*keys that stay.*no certain obstacle.*test your .*lpush' copy $OLD --check --prefix good
 	expect_equal "keys after a check" "$(at 1 keys)" ""
 	expect_outcome 1 'is incomplete: 1 items copied.* 4 left out' copy $OLD

@@ -41,6 +41,17 @@ static enum ctl_exit read_prefix(struct ctl *ctl, int argc, char **argv, const c
 	return CTL_OK;
 }
 
+void key_listing_explain_empty(struct ctl *ctl, int argc, char **argv)
+{
+	const char *prefix = argv[argc - 1], *wildcard = argc > 1 ? strpbrk(prefix, "*?[") : NULL;
+
+	if (wildcard)
+		command_fail(ctl, CTL_OK,
+			     "no key begins with '%s'. This command takes a prefix and no pattern: "
+			     "try '%.*s'",
+			     prefix, (int)(wildcard - prefix), prefix);
+}
+
 enum ctl_exit key_listing_open(struct key_listing *listing, struct ctl *ctl, int argc, char **argv,
 			       enum key_listing_form form)
 {

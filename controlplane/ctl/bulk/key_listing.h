@@ -34,7 +34,9 @@ struct key_listing {
 /* The arguments are a prefix or nothing. Close it whatever the outcome is. */
 enum ctl_exit key_listing_open(struct key_listing *listing, struct ctl *ctl, int argc, char **argv,
 			       enum key_listing_form form);
-/* The same for all keys, packed, and through failovers. */
+/* Explains an empty result of these arguments to somebody who has given a pattern, as Redis takes. */
+void key_listing_explain_empty(struct ctl *ctl, int argc, char **argv);
+/* Opens a listing of all keys, packed, and through failovers. */
 enum ctl_exit key_listing_open_all(struct key_listing *listing, struct admin_retry *retry);
 void key_listing_close(struct key_listing *listing);
 

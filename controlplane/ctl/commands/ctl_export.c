@@ -262,7 +262,8 @@ enum ctl_exit export_run(struct transfer *transfer, struct key_listing *listing,
 	return code;
 }
 
-static enum ctl_exit export_listing(struct ctl *ctl, struct key_listing *listing)
+static enum ctl_exit export_listing(struct ctl *ctl, struct key_listing *listing, int argc,
+				    char **argv)
 {
 	enum ctl_exit code;
 	struct transfer *transfer = transfer_open(ctl, &code);
@@ -280,6 +281,8 @@ static enum ctl_exit export_listing(struct ctl *ctl, struct key_listing *listing
 			     listing->partition);
 	if (code == CTL_OK || job.failed > 0)
 		progress_end(&job.progress, job.failed);
+	if (code == CTL_OK && job.progress.count == 0)
+		key_listing_explain_empty(ctl, argc, argv);
 	transfer_close(transfer);
 	return code;
 }
@@ -297,7 +300,7 @@ static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
 	if (from)
 		key_listing_start_at(&listing, (uint32_t)partition);
 	if (code == CTL_OK)
-		code = export_listing(ctl, &listing);
+		code = export_listing(ctl, &listing, argc, argv);
 	key_listing_close(&listing);
 	return code;
 }

@@ -36,18 +36,6 @@ static bool print_key(struct ctl *ctl, const json_t *key, bool is_exact)
 	return true;
 }
 
-/* Explains an empty result to somebody who has given a pattern, as Redis takes them. */
-static void explain_no_keys(struct ctl *ctl, int argc, char **argv)
-{
-	const char *wildcard = argc == 2 ? strpbrk(argv[1], "*?[") : NULL;
-
-	if (wildcard)
-		command_fail(ctl, CTL_OK,
-			     "no key begins with '%s'. This command takes a prefix and no pattern: "
-			     "try '%.*s'",
-			     argv[1], (int)(wildcard - argv[1]), argv[1]);
-}
-
 static enum ctl_exit run_keys(struct ctl *ctl, int argc, char **argv)
 {
 	struct key_listing listing;
@@ -67,7 +55,7 @@ static enum ctl_exit run_keys(struct ctl *ctl, int argc, char **argv)
 				    "break; -o json lists all",
 				    left_out, count);
 	if (code == CTL_OK && count == 0)
-		explain_no_keys(ctl, argc, argv);
+		key_listing_explain_empty(ctl, argc, argv);
 	return code;
 }
 
@@ -83,7 +71,7 @@ static enum ctl_exit run_count(struct ctl *ctl, int argc, char **argv)
 	if (code != CTL_OK)
 		return code;
 	if (count == 0)
-		explain_no_keys(ctl, argc, argv);
+		key_listing_explain_empty(ctl, argc, argv);
 	fprintf(ctl->out,
 		ctl->output == CTL_OUTPUT_JSON ? "{\"count\": %" PRIu64 "}\n" : "%" PRIu64 "\n",
 		count);
@@ -143,7 +131,7 @@ static enum ctl_exit run_largest(struct ctl *ctl, int argc, char **argv)
 	}
 	key_listing_close(&listing);
 	if (code == CTL_OK && largest.count == 0)
-		explain_no_keys(ctl, argc, argv);
+		key_listing_explain_empty(ctl, argc, argv);
 	if (code == CTL_OK)
 		print_largest(ctl, &largest);
 	for (i = 0; i < largest.count; i++)

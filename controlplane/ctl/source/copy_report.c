@@ -43,11 +43,12 @@ static const char *limit_of(const struct resp_rule *rule)
 	if (rule->verb == RESP_WATCH || strcmp(rule->name, "msetnx") == 0)
 		return "it takes one key";
 	if (rule->verb == RESP_MULTI)
-		return "several keys need resp.several_keys, and are not changed atomically, even "
-		       "with one hash tag: other clients can see half of a transaction or write in "
+		return "most transactions on several keys need resp.several_keys, and none is "
+		       "atomic, even with one hash tag: other clients can see half of a "
+		       "transaction or write in "
 		       "between, and a failure can leave it half done";
 	if (rule->verb == RESP_RENAME || rule->fold == RESP_FOLD_OK)
-		return "several keys need resp.several_keys, and are not changed atomically";
+		return "several keys may need resp.several_keys, and are not changed atomically";
 	return NULL;
 }
 
