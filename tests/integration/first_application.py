@@ -19,5 +19,5 @@ for client in redis.Redis(HOST, 6380, **LOGIN), redis.RedisCluster(HOST, 7380, *
     assert not client.exists("report")
     for count in 1, 2:
         assert client.pipeline().incr("limit").expire("limit", 600, nx=True).execute() == [count, count == 1]
-    assert client.pipeline().set("a", 1).set("b", 2).get("a").get("b").execute() == [True, True, b"1", b"2"]
+    assert client.pipeline(transaction=False).set("a", 1).set("b", 2).get("a").get("b").execute() == [True, True, b"1", b"2"]
     assert client.delete("limit", "a", "b") == 3

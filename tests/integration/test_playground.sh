@@ -91,7 +91,7 @@ test_its_hints_work_and_nothing_is_left() {
 	expect_match "page" "$(in_net a curl -s -H "Accept: text/html" "$(awk '$1 == "b" { print $2 }' "$(node_log one)")")" '<title>Godwit'
 	expect_match "memcached" "$(memcached_version 127.0.0.3 11211)" '^VERSION'
 	expect_equal "Redis' port" "$(in_net a redis-cli -u "$(grep -o 'redis://.*' "$(node_log one)")" ping)" PONG
-	expect_equal "MSET" "$(in_net a redis-cli mset a 1 b 2)" OK
+	expect_match "MSET" "$(in_net a redis-cli mset a 1 b 2)" '^CROSSSLOT'
 	expect_at_most "width" "$(grep -v "$WORK" "$(node_log one)" | wc -L)" 80
 	# All but the last, which tells of the killed node.
 	sed -n 's/^    //p' "$(node_log one)" | sed -e '$d' -e 's/--load 100k/--load 1k/' -e 's/playground move/& --rounds 1/' >"$WORK/commands"
