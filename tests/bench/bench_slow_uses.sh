@@ -9,9 +9,18 @@
 # shellcheck source=tests/integration/production_lib.sh
 . "$TOP/tests/integration/production_lib.sh"
 
-test_slow_uses() {
-	PRODUCTION_PLAIN=1 PRODUCTION_DELAY_US=250 production_form
+# slow_uses ORDER
+slow_uses() {
+	PRODUCTION_PLAIN=1 PRODUCTION_DELAY_US=250 production_form --set resp.several_keys=on --set tcp.order="$1"
 	in_net hub env PYTHONPATH="$TOP/tests/integration" python3 "$TOP/tests/bench/slow_uses.py" 10.77.0.1:6379 || fail "slow_uses.py"
+}
+
+test_slow_uses() {
+	slow_uses auto
+}
+
+test_slow_uses_in_order_by_key() {
+	slow_uses key
 }
 
 # busy_hash WORKERS

@@ -50,6 +50,7 @@ PAIRS: list[list[Command]] = [[("SET", f"new:{number}", bytes(100)), ("DEL", f"o
 measure_pipeline("500 times SET and DEL", [command for pair in PAIRS for command in pair])
 measure_pipeline("the same in transactions", [command for pair in PAIRS for command in [("MULTI",), *pair, ("EXEC",)]])
 LINK.ask("FLUSHALL")
-store([("SET", f"app:session:{number:010}", 1) for number in range(500_000)])
+store([("MSET", *(word for number in range(first, first + 1000) for word in (f"app:session:{number:010}", 1)))
+       for first in range(0, 500_000, 1000)])
 measure("KEYS among 500,000", [("KEYS", "app:*:none")])
 measure("DBSIZE of 500,000", [("DBSIZE",)])

@@ -139,6 +139,7 @@ test_a_pattern_in_place_of_a_prefix_gets_a_hint() {
 	net_create a
 	node_start a
 	ctl a set 'star*' value >/dev/null
+	expect_match "hint of export" "$(ctl a export 'user:*' 2>&1 >/dev/null)" "no pattern: try 'user:'"
 	for command in keys count largest; do
 		expect_match "hint of $command" "$(ctl a $command 'user:*' 2>&1 >/dev/null)" "no pattern: try 'user:'"
 		expect_equal "hint for a key with a star" "$(ctl a $command 'star*' 2>&1 >/dev/null)" ""
