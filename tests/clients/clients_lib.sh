@@ -12,10 +12,10 @@
 export NODE_PATH=$BUILD/clients/node_modules PATH=$BUILD/clients/bin:$PATH
 PRODUCTION_SUBJECT=
 
-# init_files --store|--cache: afterwards clients find CA, LOGIN and SECRET in their environment, and trust that CA.
+# init_files --store|--cache [OPTION...]: afterwards clients find CA, LOGIN and SECRET in their environment, and trust that CA.
 init_files() {
 	net_create a
-	"$GODWITCTL" init "$WORK/secrets" "$1" 127.0.0.{1,2,3} >"$WORK/output"
+	"$GODWITCTL" init "$WORK/secrets" "$@" 127.0.0.{1,2,3} >"$WORK/output"
 	"$GODWITCTL" secure init "$WORK/secrets" 127.0.0.{1,2,3,4} >"$WORK/output"
 	production_log_in
 	SECRET=$(cat "$WORK/secrets/app.secret")

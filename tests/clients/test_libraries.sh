@@ -54,6 +54,7 @@ test_libraries_for_redis_work_on_one_node() {
 test_libraries_for_redis_work_through_moves_and_a_death() {
 	prefer_this_case # The libraries have their default timeouts.
 	init_files --store
+	PRODUCTION_SUBJECT=resp.several_keys
 	PRODUCTION_OPTIONS+=(--set resp.several_keys=on) # The manual asks that of a store for the batches of the cache libraries.
 	form_of_two_kinds
 	start_balancer 6380
@@ -65,14 +66,9 @@ test_libraries_for_redis_work_through_moves_and_a_death() {
 
 # batches_in --store|--cache: starts the cluster of `init`, and prints what becomes of the libraries' calls on several keys.
 batches_in() {
-	local number program
-	init_files "$1"
-	open_in_clear resp.listen 6379
-	for number in 1 2 3; do
-		member $number --set resp.cluster_listen="127.0.0.$number:7379"
-	done
-	wait_until 60 has_share n3
-	wait_until 60 is_safe
+	local program
+	init_files "$1" --guests 127.0.0.0/8
+	join 1 2 3
 	for program in python3:py ruby:rb php:php node:js; do
 		in_net a "${program%:*}" "$TOP/tests/clients/batches.${program#*:}"
 	done | paste -s -d , >"$WORK/batches"
