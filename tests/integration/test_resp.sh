@@ -262,14 +262,20 @@ test_a_million_keys_are_flushed_and_others_stay() {
 	holds flush "${NODES[@]}"
 }
 
-test_a_cache_packs_writes_and_does_not_wait_for_a_frozen_node() {
+test_in_order_by_key_a_cache_packs_writes() {
 	local datagrams
 	prefer_this_case
-	resp_cluster --set storage.mode=cache --set data.workers=1 --set tcp.threads=0
+	resp_cluster --set storage.mode=cache --set data.workers=1 --set tcp.threads=0 --set tcp.order=key
 	wait_until 20 in_net a python3 "$HERE/resp_checks.py" pipeline "$WORK" "${NODES[0]}"
 	datagrams=$(($(counter a forwards_sent) * 2 * 3000 / $(counter a resp_commands)))
 	echo "# 3,000 SETs took $datagrams datagrams to their owners and back"
 	expect_at_most "datagrams" $datagrams 300
+}
+
+test_a_cache_does_not_wait_for_a_frozen_node() {
+	prefer_this_case
+	resp_cluster --set storage.mode=cache --set data.workers=1 --set tcp.threads=0
+	wait_until 20 in_net a python3 "$HERE/resp_checks.py" pipeline "$WORK" "${NODES[0]}"
 	node_pid a/3 >"$WORK/victim"
 	holds frozen "${NODES[0]}"
 }
