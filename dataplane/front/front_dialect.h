@@ -85,7 +85,7 @@ struct front_caller {
 /* How a reply slot uses its key. Neighbours in a key queue need not wait for each other if both
  * read, or if both are queued for one key.
  */
-enum front_use {
+enum front_use : uint8_t {
 	/* The slot is in no key queue. */
 	FRONT_USE_NONE,
 	FRONT_USE_READ,

@@ -84,7 +84,8 @@ def pipeline(draw: random.Random, keys: list[bytes]) -> list[Command]:
     commands += [["MULTI"], *(command_for(draw, [key] if is_watching else keys) for _ in range(draw.randrange(5)))]
     commands += [[draw.choice(["EXEC"] * 5 + ["DISCARD"])], [draw.choice(list(TIME_UNITS)), key], ["EXISTS", *keys], ["DBSIZE"]]
     # No pattern may fit the long key, which a node lists under another name, and whose end it cannot match.
-    others: list[Command] = [["KEYS", draw.choice(["user:*", "?", "[^a]", "[^l]*[0-2]2", "w*\\ *"])], ["SELECT", draw.choice([0, 1, 15, 16])],
+    others: list[Command] = [["KEYS", draw.choice(["user:*", "?", "[^a]", "[^l]*[0-2]2", "w*\\ *"])],
+                             ["SELECT", draw.choice([0, 1, 15, 16])],
                              [draw.choice(["FLUSHDB", "FLUSHALL", "EXEC", "DISCARD", "UNWATCH"])]]
     script = draw.choice(SCRIPTS) + " "  # It differs from those in transactions, which load theirs even if WATCH stops them.
     digest = hashlib.sha1(script.encode()).hexdigest()
