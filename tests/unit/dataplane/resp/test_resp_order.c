@@ -165,6 +165,14 @@ static void a_write_waits_for_all_reads_before_those_of_its_key(void)
 	end(story);
 }
 
+static void a_read_waits_for_a_write_that_another_read_has_joined(void)
+{
+	struct story *story = begin_remote(FRONT_ORDER_CONNECTION);
+
+	CU_ASSERT(!run(story, "HSET $ f 1\nHGET $ f\nHGET % f\n", "lost-key", "later-key").is_sent);
+	end(story);
+}
+
 /* The keys of a hash tag differ in only 18 bits of their hashes, so a few hundred have a collision. */
 static void keys_with_equal_hashes_keep_their_order(void)
 {
@@ -270,6 +278,7 @@ int main(void)
 		UNIT_TEST(by_key_all_commands_pass_each_other),
 		UNIT_TEST(the_hash_slots_of_one_partition_do_not_wait_for_each_other),
 		UNIT_TEST(a_write_waits_for_all_reads_before_those_of_its_key),
+		UNIT_TEST(a_read_waits_for_a_write_that_another_read_has_joined),
 		UNIT_TEST(keys_with_equal_hashes_keep_their_order),
 		UNIT_TEST(writes_for_one_partition_travel_together),
 		UNIT_TEST(a_pipeline_waits_only_once_for_a_silent_owner),
