@@ -126,7 +126,8 @@ test_a_rendering_has_the_options_of_the_last_release() {
 	use_chart_of "$LAST_RELEASE"
 	for values in mode=cache existingSecret=own,metrics.enabled=true users.enabled=true,tls.enabled=true; do
 		CHART=$OLD_CHART render --set "$values" >"$WORK/rendered"
-		before=$(echo "$(options)" --set={data,tcp}.allow=0.0.0.0/0,::/0 | sed 's/memcached.connections/tcp.connections/; s/--set=users.guests=on//' | xargs -n 1 | sort)
+		before=$(echo "$(options)" --set={data,tcp}.allow=0.0.0.0/0,::/0 |
+			sed 's/memcached.connections/tcp.connections/; s/--set=users.guests=on//; s/tcp.order=key/tcp.order=memcached_key/' | xargs -n 1 | sort)
 		render --set "$values" >"$WORK/rendered"
 		expect_equal "options with $values" "$(options | xargs -n 1 | sort)" "$before"
 	done
