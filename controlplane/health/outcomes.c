@@ -72,11 +72,14 @@ static void add_second(struct outcome_history *history, int64_t requests, int64_
 void outcome_watch_judge_self(struct outcome_watch *watch, const struct core_counters *sums,
 			      uint64_t port_missed, uint64_t refused_clients)
 {
+	/* Other RETRYs do not count: a write may wait for a key that a client's script reserves. */
+	const uint64_t attempts =
+		sums->values[COUNT_REQUESTS_PUT_OFF] + sums->values[COUNT_WRITES_AWAITING_MEMORY];
 	uint64_t operations = 0, cost = COST_REPEATED * port_missed;
 
 	for (uint32_t i = 0; i < CORE_COUNTER_COUNT; i++)
 		cost += costs[i] * sums->values[i];
-	cost += sums->values[COUNT_REQUESTS_PUT_OFF] / PUT_OFF_ATTEMPTS;
+	cost += attempts / PUT_OFF_ATTEMPTS;
 	for (uint32_t i = COUNT_STATUS_OK; i <= COUNT_STATUS_TOO_LARGE; i++)
 		operations += sums->values[i];
 	operations += sums->values[COUNT_FORWARD_REPLIES];

@@ -106,6 +106,8 @@
 	X(STATUS_DENIED, status_denied, "operations answered DENIED: their user may not do that")  \
 	X(NO_SPACE_AT_BACKUP, no_space_at_backup,                                                  \
 	  "writes answered NO_SPACE because a replica on another node is full")                    \
+	X(WRITES_AWAITING_MEMORY, writes_awaiting_memory,                                          \
+	  "writes answered RETRY while memory is freed, here or at a replica")                     \
 	X(LANES_IN_FULL, lanes_in_full, "copies and COPYs refused: too many lanes lead here")      \
 	X(RECALL_LIST_FULL, recall_list_full, "recalled writes that found no room to be noted")    \
 	X(PACKET_BUFFERS_FULL, packet_buffers_full, "datagrams and segments that found no buffer") \

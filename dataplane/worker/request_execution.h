@@ -147,7 +147,9 @@ static inline void reply_bytes(const struct execution *e, const struct item *ite
 	bytes_copy(reply_open_value(e, item, size, status, version), item_value(item), size);
 }
 
-/* Answers a write that was not executed with 'status'. A RETRY also tells how long to wait. */
+/* Answers a write that was not executed with 'status'. A RETRY means that memory is being freed, and
+ * also tells how long to wait.
+ */
 static inline void reply_undone(const struct execution *e, enum wire_status status)
 {
 	if (status != WIRE_RETRY) {
@@ -155,6 +157,7 @@ static inline void reply_undone(const struct execution *e, enum wire_status stat
 		return;
 	}
 	e->request->writes_open--;
+	core_count(&e->core->counters, COUNT_WRITES_AWAITING_MEMORY);
 	request_reply_retry(e->core, e->request, e->op->opcode);
 }
 

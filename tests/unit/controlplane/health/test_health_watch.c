@@ -253,6 +253,9 @@ static void own_drops_count_and_early_copies_do_not(void)
 	/* One waiting write makes 500 attempts a second. */
 	CU_ASSERT_FALSE(raises_alarm(COUNT_REQUESTS_PUT_OFF, 500));
 	CU_ASSERT(raises_alarm(COUNT_REQUESTS_PUT_OFF, 4 * 500));
+	CU_ASSERT_FALSE(raises_alarm(COUNT_WRITES_AWAITING_MEMORY, 500));
+	CU_ASSERT(raises_alarm(COUNT_WRITES_AWAITING_MEMORY, 4 * 500));
+	CU_ASSERT_FALSE(raises_alarm(COUNT_STATUS_RETRY, 4 * 500));
 }
 
 static void refused_clients_count_under_any_load(void)

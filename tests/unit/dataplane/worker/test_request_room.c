@@ -109,6 +109,7 @@ static void uploads_of_other_owners_do_not_use_up_the_loan(void)
 			large_part_drop_blank(shard, &parts[i]);
 	}
 	CU_ASSERT_EQUAL(write_key(WIRE_SET, 2, VALUE_SIZE / 4), WIRE_RETRY);
+	CU_ASSERT(unit_node_counter(&story.node, "writes_awaiting_memory") >= 100);
 	for (uint32_t i = 0; i < RTE_DIM(parts); i++)
 		large_part_drop_blank(shard, &parts[i]);
 	CU_ASSERT_EQUAL(write_key(WIRE_SET, 2, VALUE_SIZE / 4), WIRE_OK);
