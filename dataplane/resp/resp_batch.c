@@ -121,9 +121,9 @@ static struct resp_reply plan_keys(struct resp_session *session)
 	count = link_tasks(batch, sorted);
 	if (has_other_key || batch->has_several_keys)
 		error = resp_atomicity_check_tasks(session, sorted, count);
-	front_block_free(host, sorted);
 	if (error.kind == RESP_NOTHING && batch->is_transaction && batch->has_several_keys)
-		resp_unlock_plan(session);
+		resp_unlock_plan(session, (void *)sorted);
+	front_block_free(host, sorted);
 	return error;
 }
 

@@ -22,19 +22,45 @@ static bool may_remove(const struct front_host *host, const struct resp_action *
 	       (action->verb == RESP_EVAL && !(action->options & RESP_ONLY_READS));
 }
 
-/* Returns the task at whose place the tasks on the key of 'first' run as an unlock, or NULL. That is
- * the last one that may remove the key, unless a later task stores it again.
- */
-static struct resp_task *find_unlock(const struct front_session *session, struct resp_task *first)
+/* Fills 'counts' with the number of tasks that may remove a key before each task. */
+static void count_removals(const struct front_host *host, const struct resp_batch *batch,
+			   uint32_t *counts)
 {
-	const bool is_ordered = session->order != FRONT_ORDER_KEY;
-	struct resp_task *unlock = NULL;
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < batch->count; i++) {
+		counts[i] = count;
+		count += batch->tasks[i].key.at && may_remove(host, &batch->tasks[i].action);
+	}
+}
+
+/* Returns the task at whose place the tasks on the key of 'first' run as an unlock, or NULL. That is
+ * the last one that may remove the key, unless a later task stores it again. A store never takes
+ * the key's earlier writes behind the removal of another key, which may be their lock.
+ */
+static struct resp_task *find_unlock(const struct resp_session *session, struct resp_task *first,
+				     const uint32_t *removal_counts)
+{
+	const bool is_ordered = session->front.order != FRONT_ORDER_KEY;
+	struct resp_task *unlock = NULL, *store = NULL;
+	bool is_written = false;
+	/* So many removals are before the key's first write, or are its own. */
+	uint32_t harmless_count = 0;
 
 	for (struct resp_task *task = first; task; task = task->next) {
-		if (may_remove(session->host, &task->action))
+		const uint32_t removal_count = removal_counts[task - session->batch->tasks];
+
+		if (!is_written)
+			harmless_count = removal_count;
+		is_written |= resp_action_may_write(&task->action);
+		if (may_remove(session->front.host, &task->action)) {
 			unlock = task;
-		else if (RESP_VERB(task->action.verb) & RESP_VERBS(RESP_SET, RESP_HINCR_FLOAT))
-			unlock = is_ordered && task != first ? task : NULL;
+			harmless_count++;
+		} else if (RESP_VERB(task->action.verb) & RESP_VERBS(RESP_SET, RESP_HINCR_FLOAT)) {
+			if (is_ordered && task != first && removal_count == harmless_count)
+				store = task;
+			unlock = store;
+		}
 	}
 	return unlock;
 }
@@ -66,16 +92,17 @@ static void await_later_writes(struct resp_batch *batch)
 	}
 }
 
-void resp_unlock_plan(const struct resp_session *session)
+void resp_unlock_plan(const struct resp_session *session, uint32_t *scratch)
 {
 	struct resp_batch *batch = session->batch;
 
+	count_removals(session->front.host, batch, scratch);
 	for (uint32_t i = 0; i < batch->count; i++) {
 		struct resp_task *task = &batch->tasks[i], *unlock;
 
 		if (!task->key.at || task->follows)
 			continue;
-		unlock = find_unlock(&session->front, task);
+		unlock = find_unlock(session, task, scratch);
 		if (!unlock)
 			continue;
 		task->is_deferred = unlock->is_unlock = true;

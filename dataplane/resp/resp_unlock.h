@@ -24,8 +24,9 @@
 #define RESP_UNLOCKS_IN_TURN 4u
 
 /* Finds the unlocks of the session's batch, whose tasks are linked by key, and defers their keys.
+ * 'scratch' has room for one number for each task.
  */
-void resp_unlock_plan(const struct resp_session *session);
+void resp_unlock_plan(const struct resp_session *session, uint32_t *scratch);
 
 /* Returns whether an unlock is the next to get a reply slot. */
 static inline bool resp_unlock_is_next(const struct resp_batch *batch)

@@ -256,6 +256,21 @@ static void a_transaction_writes_a_key_at_the_place_of_its_last_store(void)
 	}
 }
 
+static void a_later_store_takes_no_write_behind_an_unlock(void)
+{
+	static const char *const rows[] = { "SET $ 1\nDEL %\nINCR $",
+					    "GET $\nSET $ 1\nPEXPIRE % 900\nSET $ 2",
+					    "SET $ 1\nDEL $\nDEL %\nSET $ 2" };
+
+	for (size_t i = 0; i < 3 * RTE_DIM(rows); i++) {
+		struct story *story = begin_remote(FRONT_ORDER_KEY + i % 3);
+
+		CU_ASSERT(!run(story, text("MULTI\n%s\nEXEC\n", rows[i / 3]), "{t}data", "{t}lock")
+				   .is_sent);
+		end(story);
+	}
+}
+
 static void a_shortened_key_keeps_the_order_of_its_hash_tag(void)
 {
 	static const char *const rows[] = { "SET $#{t} 1\nSET %{t} 1\n",
@@ -284,6 +299,7 @@ int main(void)
 		UNIT_TEST(a_pipeline_waits_only_once_for_a_silent_owner),
 		UNIT_TEST(a_transaction_frees_its_lock_last_in_every_order),
 		UNIT_TEST(a_transaction_writes_a_key_at_the_place_of_its_last_store),
+		UNIT_TEST(a_later_store_takes_no_write_behind_an_unlock),
 		UNIT_TEST(a_shortened_key_keeps_the_order_of_its_hash_tag),
 		{ nullptr, nullptr },
 	};
