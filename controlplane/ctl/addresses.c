@@ -402,13 +402,12 @@ static enum ctl_exit check_admin(struct ctl *ctl, bool is_probe)
 	if (ctl->is_admin_checked || ctl->server_origin == CTL_BY_DEFAULT ||
 	    ctl->admin_origin > ctl->server_origin)
 		return CTL_OK;
-	if (follows_server && ctl->command->effect == COMMAND_CHANGES_NODE &&
-	    strchr(ctl->server, ','))
-		return command_fail(ctl, CTL_USAGE,
-				    "%s changes one node: name it alone in --server",
-				    ctl->command->name);
 	if (!hello_probe_init(&servers, ctl->server))
 		return follows_server ? addresses_fail_for_syntax(ctl) : CTL_OK;
+	if (follows_server && ctl->command->effect == COMMAND_CHANGES_NODE &&
+	    (strchr(ctl->server, ',') ||
+	     hello_probe_are_several_nodes(servers.addresses, servers.count)))
+		return command_fail_for_several_nodes(ctl, "--server");
 	if (is_named || servers.count > 1)
 		code = greet_servers(ctl, &servers, is_named && follows_server, &(uint32_t){});
 	if (code == CTL_OK && !is_named)

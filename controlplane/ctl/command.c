@@ -54,6 +54,13 @@ enum ctl_exit command_fail(struct ctl *ctl, enum ctl_exit code, const char *form
 	return code;
 }
 
+enum ctl_exit command_fail_for_several_nodes(struct ctl *ctl, const char *option)
+{
+	return command_fail(ctl, CTL_USAGE,
+			    "%s changes one node: name it alone in %s, by one address",
+			    ctl->command->name, option);
+}
+
 bool command_take_word(int *argc, char **argv, const char *word)
 {
 	for (int i = 1; i < *argc; i++) {

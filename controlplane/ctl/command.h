@@ -155,4 +155,7 @@ enum ctl_exit command_print_json(struct ctl *ctl, const json_t *json);
 enum ctl_exit command_fail(struct ctl *ctl, enum ctl_exit code, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
+/* Refuses a command that changes one node, because 'option' names several. */
+enum ctl_exit command_fail_for_several_nodes(struct ctl *ctl, const char *option);
+
 #endif

@@ -42,6 +42,20 @@ bool hello_probe_init(struct hello_probe *probe, const char *list)
 	return probe->count > 0;
 }
 
+bool hello_probe_are_several_nodes(const struct node_address *addresses, size_t count)
+{
+	const struct node_address *firsts[2] = {};
+
+	for (size_t i = 0; i < count; i++) {
+		const struct node_address **first = &firsts[node_address_is_ipv4(&addresses[i])];
+
+		if (*first && !node_address_equals(*first, &addresses[i]))
+			return true;
+		*first = &addresses[i];
+	}
+	return false;
+}
+
 static void send_hellos(struct questions *questions)
 {
 	const struct wire_hello hello = { .client_nonce = questions->nonce, .wants_cluster = true };

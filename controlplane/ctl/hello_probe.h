@@ -34,6 +34,11 @@ struct hello_probe {
  */
 [[nodiscard]] bool hello_probe_init(struct hello_probe *probe, const char *list);
 
+/* Whether the addresses may be those of different nodes. One node's name, such as localhost, often has
+ * an address of each family.
+ */
+bool hello_probe_are_several_nodes(const struct node_address *addresses, size_t count);
+
 /* Asks all addresses at once. It waits up to 'wait_ms' for the first answer, and then
  * HELLO_PROBE_SHORT_MS for the others. If 'wait_ms' is 0, a closed port is not asked again, and the
  * whole probe takes at most that short time.

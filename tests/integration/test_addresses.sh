@@ -156,6 +156,7 @@ test_every_way_to_name_a_node() {
 }
 
 test_two_members_may_be_named_together() {
+	local option
 	net_create a
 	socket_node 1 --set cluster.bootstrap=on
 	socket_node 2 --set cluster.join=127.0.0.1:7800
@@ -169,6 +170,12 @@ test_two_members_may_be_named_together() {
 	unset GODWIT_ADMIN
 	expect_equal "without an admin address" "$(code_of ctl a -s 127.0.0.2,127.0.0.1 cluster leave)" 2
 	expect_match "its reason" "$(cat "$WORK/output")" 'name it alone in --server'
+	printf '%s\n' '127.0.0.1 both.example' '127.0.0.2 both.example' '127.0.0.1 one.example' '::1 one.example' >"$WORK/hosts"
+	for option in --server --admin; do
+		expect_equal "a name of two nodes" "$(code_of run "$option both.example" "$GODWITCTL" cluster leave)" 2
+		expect_match "its reason" "$(cat "$WORK/output")" "name it alone in $option"
+		expect_equal "a name of both families" "$(code_of run "$option one.example" "$GODWITCTL" migrations rate 10M)" 0
+	done
 }
 
 # The chart names a pod by the address of its bus, also if the pod has another one for data.
