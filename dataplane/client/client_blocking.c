@@ -13,9 +13,6 @@
  */
 #define BATCH_PENDING_MAX 8192u
 
-/* A batch of the caller's making: writes operation number 'i' of 'source'. */
-typedef void describe_operation(const void *source, size_t i, struct godwit_operation *operation);
-
 static void wait_for_one(struct godwit *client)
 {
 	size_t before = client->blocked;
@@ -58,11 +55,47 @@ static struct client_value *take_last_values(struct godwit *client)
 
 static describe_operation describe_get;
 
+static void submit_one(struct godwit *client, describe_operation *describe, const void *source,
+		       size_t i, struct godwit_result *results)
+{
+	struct godwit_operation operation = { 0 };
+	enum godwit_status status;
+
+	while (client->blocked >= BATCH_PENDING_MAX)
+		wait_for_one(client);
+	describe(source, i, &operation);
+	status = submit_when_possible(client, &operation, &results[i]);
+	if (status != GODWIT_OK)
+		results[i] = client_failure(status);
+}
+
+static void submit_in_order(struct godwit *client, describe_operation *describe, const void *source,
+			    size_t count, struct godwit_result *results)
+{
+	struct client_batch_order order;
+	const bool has_memory = client_batch_order_init(&order, describe, source, count);
+
+	for (size_t step = 0; step < count; step++) {
+		if (!has_memory) {
+			results[step] = client_failure(GODWIT_NO_MEMORY);
+			continue;
+		}
+		if (client_batch_order_begins_stage(&order, step)) {
+			while (client->blocked)
+				wait_for_one(client);
+			client_batch_order_end_stage(&order, step, results);
+		}
+		if (client_batch_order_is_too_late(&order, step))
+			results[order.steps[step].index] = client_failure(GODWIT_TIMEOUT);
+		else
+			submit_one(client, describe, source, order.steps[step].index, results);
+	}
+	client_batch_order_fini(&order);
+}
+
 static size_t run(struct godwit *client, describe_operation *describe, const void *source,
 		  size_t count, struct godwit_result *results)
 {
-	const bool has_order = count > 1 && describe != describe_get;
-	struct client_batch_order order = { 0 };
 	struct client_value *last_values = take_last_values(client);
 	size_t ok_count = 0;
 
@@ -72,23 +105,12 @@ static size_t run(struct godwit *client, describe_operation *describe, const voi
 		return 0;
 	}
 	client_begin_call(client);
-	if (has_order)
-		client_batch_order_init(&order, count);
-	for (size_t i = 0; i < count; i++) {
-		struct godwit_operation operation = { 0 };
-		enum godwit_status status;
-		size_t pending_max = BATCH_PENDING_MAX;
-
-		describe(source, i, &operation);
-		if (has_order && client_batch_order_add(&order, &operation))
-			pending_max = 1;
-		while (client->blocked >= pending_max)
-			wait_for_one(client);
-		status = submit_when_possible(client, &operation, &results[i]);
-		if (status != GODWIT_OK)
-			results[i] = client_failure(status);
+	if (count > 1 && describe != describe_get) {
+		submit_in_order(client, describe, source, count, results);
+	} else {
+		for (size_t i = 0; i < count; i++)
+			submit_one(client, describe, source, i, results);
 	}
-	client_batch_order_fini(&order);
 	client_values_free(last_values);
 	while (client->blocked)
 		wait_for_one(client);

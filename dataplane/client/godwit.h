@@ -420,10 +420,11 @@ GODWIT_API enum godwit_status godwit_ttl(struct godwit *client, const void *key,
  *
  * Operations are packed into as few datagrams as possible, grouped by the node or port that serves
  * their keys. results[i] belongs to operation i. Each operation has its own outcome: a batch is not
- * atomic. Its operations on one key take effect in their order, each with a timeout of its own;
- * only reads may pass reads, and increments may pass increments. The values of all results stay
- * valid until the next blocking call on the handle, and may be that call's keys and values. Returns
- * the number of results that are GODWIT_OK.
+ * atomic. Its operations on one key take effect in their order, unless both only read, or are
+ * increments that leave the same item in either order. After a timeout, the key's later operations
+ * get GODWIT_TIMEOUT, and are not sent. The values of all results stay valid until the next blocking
+ * call on the handle, and may be that call's keys and values. Returns the number of results that
+ * are GODWIT_OK.
  */
 
 GODWIT_API size_t godwit_execute(struct godwit *client, const struct godwit_operation *operations,

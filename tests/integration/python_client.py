@@ -194,6 +194,9 @@ def batches(address):
                                          operation.get("schlüssel:7")]), [None, 5, True, items["schlüssel:7"]])
         large, read = operation.set("k", bytes(900_000)), operation.get("k")
         equal("one key's order", client.execute([read, large, read, large, operation.delete("k"), read])[::2], [None, bytes(900_000), True])
+        first, second = operation.increment("c", 1, 5), operation.increment("c", 10, 5)
+        equal("the places of results", client.execute([first, second, operation.get("c"), operation.increment("d", 1, 7), first]),
+              [5, 15, b"15", 7, 16])
         equal("its last write", client.get("k"), None)
         error = raises(godwit.TooLargeError, lambda: client.set_many({"a": b"1", "large": bytes(2 << 20), "b": b"2"}))
         equal("kinds", [type(result).__name__ for result in error.results], ["int", "TooLargeError", "int"])

@@ -16,20 +16,15 @@ import (
 const partBytes = 8 << 20
 
 // Batch executes operations of any kind, and returns a result for each, in the same order. A batch
-// is not atomic, and keeps the order of its operations only for each key. If some fail, the others are
-// still executed, and the error is a *BatchError. ErrNotFound, ErrExists and ErrVersionMismatch are
-// no failures here, and appear only in the results.
+// is not atomic, and keeps the order of its operations only for each key. If some fail, the error is
+// a *BatchError. The others are still executed, except those behind a timeout on their own key.
+// ErrNotFound, ErrExists and ErrVersionMismatch are no failures here, and appear only in the results.
 //
 // A long batch is sent in parts of at most 4,096 operations or about 8 MiB, and Options.Timeout
 // applies to each part. Reads that time out after their part has received 8 MiB form another part.
 // Give the context a deadline to limit the whole call.
 func (c *Client) Batch(ctx context.Context, ops []Op) ([]Result, error) {
-	results := make([]Result, len(ops))
-	for start := 0; start < len(ops); {
-		end := start + c.runPart(ctx, firstPart(ops[start:]), results[start:])
-		c.finishReads(ctx, ops[start:end], results[start:end])
-		start = end
-	}
+	results := c.runInOrder(ctx, ops)
 	var failed []*Error
 	for i := range results {
 		if err, isFailure := results[i].Err.(*Error); isFailure {
@@ -42,6 +37,17 @@ func (c *Client) Batch(ctx context.Context, ops []Op) ([]Result, error) {
 	return results, nil
 }
 
+// runTogether executes operations in any order.
+func (c *Client) runTogether(ctx context.Context, ops []Op) []Result {
+	results := make([]Result, len(ops))
+	for start := 0; start < len(ops); {
+		end := start + c.runPart(ctx, ops[start:start+partSize(ops[start:])], results[start:])
+		c.finishReads(ctx, ops[start:end], results[start:end])
+		start = end
+	}
+	return results
+}
+
 // runPart executes the first operations, and returns how many. Options.MaxPending can limit them.
 func (c *Client) runPart(ctx context.Context, ops []Op, results []Result) int {
 	part := calls.Get().(*call)
@@ -52,7 +58,7 @@ func (c *Client) runPart(ctx context.Context, ops []Op, results []Result) int {
 }
 
 // finishReads repeats the reads of a part that were not served, as long as each attempt receives
-// partBytes. The sizes of values are unknown before they are read, so firstPart cannot count them.
+// partBytes. The sizes of values are unknown before they are read, so partSize cannot count them.
 func (c *Client) finishReads(ctx context.Context, ops []Op, results []Result) {
 	for received := valueBytes(results); received >= partBytes; {
 		var places []int
@@ -77,42 +83,13 @@ func valueBytes(results []Result) (bytes int) {
 	return bytes
 }
 
-// firstPart returns the operations that are sent next. Later ones would use up their timeout in the
-// queue, and the library would hold copies of all their values. The part also ends before an
-// operation that must not pass an earlier one on its key.
-func firstPart(ops []Op) []Op {
-	var kinds map[string]Kind
-	count := 0
+// partSize returns how many operations are sent next. Later ones would use up their timeout in the
+// queue, and the library would hold copies of all their values.
+func partSize(ops []Op) (count int) {
 	for bytes := 0; count < len(ops) && count < maxCallSize && bytes < partBytes; count++ {
-		kind := ops[count].Kind.passing()
-		// Keys are noted only from the first write on, so a part of reads needs no map.
-		if kinds == nil && kind != OpGet {
-			kinds = make(map[string]Kind)
-			for _, read := range ops[:count] {
-				kinds[read.Key] = OpGet
-			}
-		}
-		if kinds != nil {
-			if earlier, repeats := kinds[ops[count].Key]; repeats && (kind != earlier || kind == 0) {
-				break
-			}
-			kinds[ops[count].Key] = kind
-		}
 		bytes += len(ops[count].Value)
 	}
-	return ops[:count]
-}
-
-// passing returns OpGet for reads and OpIncrement for increments, which may pass their like on one
-// key. It returns 0 for all other kinds.
-func (k Kind) passing() Kind {
-	switch k {
-	case OpGet, OpGetItem, OpExists, OpTTL:
-		return OpGet
-	case OpIncrement, OpIncrementOrAdd:
-		return OpIncrement
-	}
-	return 0
+	return count
 }
 
 func opsOf(kind Kind, keys []string) []Op {

@@ -167,6 +167,11 @@ func failure(name, key string, code status, reason string) *Error {
 	return &Error{Op: name, Key: key, kind: known.kind, text: join(C.GoString(C.godwit_status_text(code)), reason)}
 }
 
+// unsent returns the error of a batch's operation that has waited in vain for an earlier one.
+func unsent(op *Op) *Error {
+	return failure(op.Kind.String(), op.Key, C.GODWIT_TIMEOUT, "it was not sent, because an earlier operation on its key has failed")
+}
+
 // interrupted returns the error of a call that has ended early because of cause.
 func interrupted(name, key string, cause error, isUnknown bool) *Error {
 	if isUnknown {

@@ -13,6 +13,7 @@ import (
 	"os"
 	"runtime"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -109,6 +110,23 @@ func TestTheTimeoutEndsACallWithoutADeadline(t *testing.T) {
 	_, err := c.Get(ctx, "n")
 	is(t, err, godwit.ErrUnavailable)
 	equal(t, err.Error(), `godwit: get: timed out, nothing was changed; try again, or raise Options.Timeout and the context's deadline`)
+}
+
+func TestABatchWaitsOnlyOnceForEachKey(t *testing.T) {
+	c := openWithSession(t, godwit.Options{Timeout: time.Second})
+	stopNode(t)
+	var ops []godwit.Op
+	for _, key := range []string{"a", "b", "a", "b"} {
+		ops = append(ops, godwit.Op{Kind: godwit.OpSet, Key: key}, godwit.Op{Kind: godwit.OpDelete, Key: key})
+	}
+	results, _ := c.Batch(ctx, ops)
+	for i, result := range results {
+		isFirstOfKey := i == 0 || i == 2
+		equal(t, strings.Contains(result.Err.Error(), "an earlier operation on its key has failed"), !isFirstOfKey)
+		if !isFirstOfKey {
+			is(t, result.Err, godwit.ErrUnavailable)
+		}
+	}
 }
 
 func TestACancelledWriteThatWasNotSentIsNeverSent(t *testing.T) {

@@ -134,8 +134,8 @@ class Client:
 
     # ---- many operations in one call ----
     #
-    # They share datagrams, and keep their order only for each key. If some fail, the others are executed nevertheless, and 'results'
-    # of the error that is raised has what each of them gave.
+    # They share datagrams, and keep their order only for each key. If some fail, the others are still executed, except those
+    # behind a timeout on their own key. 'results' of the error that is raised has what each of them gave.
 
     def get_many(self, keys: Iterable[AnyStr]) -> dict[AnyStr, bytes]:
         """The values of those keys that there are."""

@@ -12,8 +12,9 @@ from godwit import native, operation
 from godwit.batch import spans_of
 from godwit.errors import error_of, failure_of
 from godwit.handle import Handle
-from godwit.native import LIBRARY, Opcode, Status
+from godwit.native import LIBRARY, Status
 from godwit.operation import Operation
+from godwit.stages import Stages
 
 # A call with more operations submits them in parts of this size, so that none waits its time-out away behind the others.
 PART_SIZE_MAX = 4096
@@ -21,23 +22,11 @@ COMPLETIONS_MAX = 1024
 # The tag of an operation has the number of its call above these bits, and its index in the call in them.
 INDEX_BITS = 28
 INDEX_MASK = (1 << INDEX_BITS) - 1
-# Operations on one key may pass each other if both are reads, or both are increments.
-PASSING = {Opcode.GET: "read", Opcode.GET_FLAGS: "read", Opcode.EXISTS: "read", Opcode.TTL: "read", Opcode.INCREMENT: "increment"}
-
-
-def end_of_stage(operations: list[Operation[Any]], start: int, end: int) -> int:
-    """Returns the index of the first operation that has to wait for an earlier one on its key, or 'end'."""
-    kinds: dict[bytes, object] = {}
-    for index in range(start, end):
-        kind = PASSING.get(operations[index].native.opcode, index)
-        if kinds.setdefault(operations[index].key, kind) != kind:
-            return index
-    return end
 
 
 class Work:
     """The operations of one call, or the keys that it reads. 'combine' makes the result of a batch from its outcomes."""
-    __slots__ = ("future", "operations", "keys", "combine", "count", "submitted", "outcomes", "has_failed")
+    __slots__ = ("future", "operations", "keys", "combine", "count", "submitted", "outcomes", "has_failed", "stages")
 
     def __init__(self, future: Future[Any], operations: list[Operation[Any]], keys: list[bytes],
                  combine: Optional[Callable[[list[Any]], Any]]) -> None:
@@ -46,12 +35,17 @@ class Work:
         self.submitted = 0
         self.outcomes: dict[int, Any] = {}
         self.has_failed = False
+        self.stages = Stages(operations) if len(operations) > 1 else None
+        if self.stages:
+            self.operations = self.stages.operations
 
     def operation_at(self, index: int) -> Operation[Any]:
         return operation.get(self.keys[index]) if self.keys else self.operations[index]
 
     def fail(self, index: int, error: Exception) -> None:
         self.has_failed = True
+        if self.stages:
+            self.stages.note_failure(index, error)
         self.outcomes[index] = error
 
     def finish(self) -> None:
@@ -59,6 +53,8 @@ class Work:
             (self.future.set_exception if self.has_failed else self.future.set_result)(self.outcomes[0])
             return
         outcomes = [*map(self.outcomes.__getitem__, range(self.count))]
+        if self.stages:
+            outcomes = self.stages.in_given_order(outcomes)
         if self.has_failed and (failure := failure_of(outcomes)):
             self.future.set_exception(failure)
         else:
@@ -155,17 +151,18 @@ class Pending:
             spans, _joined = spans_of(work.keys[start:end])
             enqueue, address, size = LIBRARY.godwit_enqueue_gets, spans.buffer_info()[0], 2 * spans.itemsize
         else:
-            end = end_of_stage(work.operations, start, end)
+            end = min(end, work.stages.end_of_stage(start)) if work.stages else end
             packed = bytearray().join([wanted.native for wanted in work.operations[start:end]])
             enqueue, address = LIBRARY.godwit_enqueue, ctypes.addressof(ctypes.c_char.from_buffer(packed))
             size = ctypes.sizeof(native.Operation)
         index, work.submitted = start, end
-        self._refusal.value = Status.CLOSED
         while index < end:
-            if not self._is_closing:
-                index += enqueue(self._handle.pointer, address + (index - start) * size, end - index, number << INDEX_BITS | index,
+            stop = work.stages.first_too_late(index, end) if work.stages else end
+            self._refusal.value = Status.CLOSED
+            if index < stop and not self._is_closing:
+                index += enqueue(self._handle.pointer, address + (index - start) * size, stop - index, number << INDEX_BITS | index,
                                  ctypes.byref(self._refusal))
             if index < end:
                 refused = work.operation_at(index)
-                work.fail(index, error_of(self._refusal.value, refused.name(), key=refused.key))
+                work.fail(index, error_of(self._refusal.value if index < stop else Status.TIMEOUT, refused.name(), key=refused.key))
                 index += 1

@@ -406,6 +406,62 @@ static void a_result_lasts_through_a_batch_that_waits_midway(void)
 	fake_server_destroy(fake);
 }
 
+static constexpr size_t PAIR_COUNT = 300;
+
+/* Increments and then touches 'key_count' keys in turn. Returns how long that took. */
+static uint64_t run_pairs(struct fake_server *fake, size_t key_count,
+			  struct godwit_result results[2 * PAIR_COUNT])
+{
+	static struct godwit_operation operations[2 * PAIR_COUNT];
+	static char keys[PAIR_COUNT][8];
+	const uint64_t start_us = fake->now_us;
+
+	for (size_t i = 0; i < 2 * PAIR_COUNT; i++) {
+		char *key = keys[i / 2 % key_count];
+
+		operations[i] = (struct godwit_operation){
+			.opcode = i % 2 ? GODWIT_OP_TOUCH : GODWIT_OP_INCREMENT,
+			.key = key,
+			.key_size = (size_t)sprintf(key, "k%zu", i / 2 % key_count),
+			.has_initial = i % 2 == 0,
+			.delta = i % 2 == 0,
+		};
+	}
+	godwit_execute(fake->client, operations, 2 * PAIR_COUNT, results);
+	return fake->now_us - start_us;
+}
+
+static void the_keys_of_a_batch_do_not_wait_for_each_other(void)
+{
+	struct godwit_result results[2 * PAIR_COUNT];
+	struct fake_server *fake = open_one();
+
+	fake->round_trip_us = 1000;
+	CU_ASSERT(run_pairs(fake, PAIR_COUNT / 2, results) < 20 * fake->round_trip_us);
+	for (size_t i = 0; i < 2 * PAIR_COUNT; i++) {
+		CU_ASSERT_EQUAL(results[i].status, GODWIT_OK);
+		CU_ASSERT(i % 2 || results[i].number == (i >= PAIR_COUNT));
+	}
+	fake_server_destroy(fake);
+}
+
+static void a_batch_waits_only_once_for_a_silent_node(void)
+{
+	for (size_t key_count = 1; key_count <= PAIR_COUNT; key_count *= PAIR_COUNT) {
+		struct godwit_result results[2 * PAIR_COUNT];
+		struct fake_server *fake = open_one();
+
+		CU_ASSERT_EQUAL(godwit_get(fake->client, "a", 1, results), GODWIT_NOT_FOUND);
+		fake->ports[0].is_dead = true;
+		/* The default timeout is one second. */
+		CU_ASSERT(run_pairs(fake, key_count, results) < 1500 * 1000);
+		CU_ASSERT_EQUAL(results[0].status, GODWIT_UNKNOWN);
+		for (size_t i = 1; i < 2 * PAIR_COUNT; i += 2)
+			CU_ASSERT_EQUAL(results[i].status, GODWIT_TIMEOUT);
+		fake_server_destroy(fake);
+	}
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -421,6 +477,8 @@ int main(void)
 		UNIT_TEST(exists_tells_the_version_alone),
 		UNIT_TEST(bad_arguments_are_sent_nowhere),
 		UNIT_TEST(batches_mix_operations_and_outcomes),
+		UNIT_TEST(the_keys_of_a_batch_do_not_wait_for_each_other),
+		UNIT_TEST(a_batch_waits_only_once_for_a_silent_node),
 		UNIT_TEST(many_keys_come_back_in_their_places),
 		UNIT_TEST(ping_tells_the_round_trip),
 		UNIT_TEST(ping_tries_every_seed),

@@ -14,6 +14,7 @@ from unittest import mock
 
 import unit
 import godwit
+from godwit.native import LIBRARY
 
 
 def silent_server():
@@ -52,6 +53,17 @@ class Clients(unittest.TestCase):
             with self.assertRaisesRegex(godwit.UnavailableError, "^2 of 2 operations failed, such as get: ") as caught:
                 client.get_many(["a", "b"])
             self.assertEqual([type(result) for result in caught.exception.results], [godwit.UnavailableError] * 2)
+
+    def test_a_batch_of_asyncio_sends_nothing_behind_a_timeout_of_its_key(self):
+        async def execute():
+            async with godwit.AsyncClient(self.address, timeout=0.05) as client:
+                await client.execute([godwit.operation.delete(key) for key in "abab" * 500])
+
+        with mock.patch.object(LIBRARY, "godwit_enqueue", wraps=LIBRARY.godwit_enqueue) as enqueue:
+            with self.assertRaisesRegex(godwit.UnavailableError, "^2000 of 2000 operations failed") as caught:
+                asyncio.run(execute())
+        self.assertEqual([call.args[2] for call in enqueue.call_args_list], [2])
+        self.assertEqual([error.key for error in caught.exception.results], [b"a", b"b"] * 1000)
 
     def test_wrong_arguments_are_refused(self):
         for servers in ("", "127.0.0.1:99999", "127.0.0.1:x"):

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: BSD-3-Clause
+
+//go:build cgo
+
+// This file keeps the order of a batch's operations on one key. Operations that are in flight
+// together may pass each other, so a batch runs in stages, and each waits for the one before it.
+
+package godwit
+
+import (
+	"context"
+	"errors"
+)
+
+func (k Kind) onlyReads() bool {
+	return k == OpGet || k == OpGetItem || k == OpExists || k == OpTTL
+}
+
+// mayPass reports whether the order of two operations on one key cannot change the item.
+func mayPass(a, b *Op) bool {
+	switch {
+	case a.Kind.onlyReads():
+		return b.Kind.onlyReads()
+	case a.Kind == OpIncrement:
+		return b.Kind == OpIncrement
+	}
+	return a.Kind == OpIncrementOrAdd && b.Kind == a.Kind &&
+		a.Delta == b.Delta && a.Initial == b.Initial && a.TTL == b.TTL
+}
+
+// stagesOf returns the indexes of each stage's operations, or nil if all may run together. An
+// operation takes the earliest stage that its key allows.
+func stagesOf(ops []Op) [][]int {
+	reads := 0
+	for reads < len(ops) && ops[reads].Kind.onlyReads() {
+		reads++
+	}
+	if reads == len(ops) {
+		return nil
+	}
+	type use struct{ index, stage int }
+	uses := make(map[string]use, len(ops))
+	var stages [][]int
+	for i := range ops {
+		last, repeats := uses[ops[i].Key]
+		if repeats && !mayPass(&ops[last.index], &ops[i]) {
+			last.stage++
+		}
+		uses[ops[i].Key] = use{i, last.stage}
+		if last.stage == len(stages) {
+			stages = append(stages, nil)
+		}
+		stages[last.stage] = append(stages[last.stage], i)
+	}
+	if len(stages) == 1 {
+		return nil
+	}
+	return stages
+}
+
+// runInOrder executes a batch. Once an operation has timed out, the later ones on its key are not
+// sent. Otherwise each would wait for a timeout of its own, and a write with an unknown outcome could
+// still pass them.
+func (c *Client) runInOrder(ctx context.Context, ops []Op) []Result {
+	stages := stagesOf(ops)
+	if stages == nil {
+		return c.runTogether(ctx, ops)
+	}
+	results := make([]Result, len(ops))
+	timedOut := make(map[string]bool)
+	for _, stage := range stages {
+		var places []int
+		var sent []Op
+		for _, i := range stage {
+			// After the context's end, the operation gets the context's error.
+			if timedOut[ops[i].Key] && ctx.Err() == nil {
+				results[i].Err = unsent(&ops[i])
+			} else {
+				places, sent = append(places, i), append(sent, ops[i])
+			}
+		}
+		for i, result := range c.runTogether(ctx, sent) {
+			results[places[i]] = result
+			if errors.Is(result.Err, ErrUnavailable) || errors.Is(result.Err, ErrOutcomeUnknown) {
+				timedOut[sent[i].Key] = true
+			}
+		}
+	}
+	return results
+}
