@@ -22,47 +22,66 @@ static bool may_remove(const struct front_host *host, const struct resp_action *
 	       (action->verb == RESP_EVAL && !(action->options & RESP_ONLY_READS));
 }
 
-/* Fills 'counts' with the number of tasks that may remove a key before each task. */
-static void count_removals(const struct front_host *host, const struct resp_batch *batch,
-			   uint32_t *counts)
+static bool is_store(const struct resp_action *action)
+{
+	return RESP_VERB(action->verb) & RESP_VERBS(RESP_SET, RESP_HINCR_FLOAT);
+}
+
+/* Returns the last task on the key of 'first' that may remove it, unless a later one stores it. */
+static struct resp_task *find_removal(const struct front_host *host, struct resp_task *first)
+{
+	struct resp_task *removal = NULL;
+
+	for (struct resp_task *task = first; task; task = task->next) {
+		if (may_remove(host, &task->action))
+			removal = task;
+		else if (is_store(&task->action))
+			removal = NULL;
+	}
+	return removal;
+}
+
+/* Returns the last store on the key of 'first' that no removal separates from the key's first
+ * write, or NULL. 'removal_counts' has the number of removals before each task.
+ */
+static struct resp_task *find_store(const struct resp_batch *batch, struct resp_task *first,
+				    const uint32_t *removal_counts)
+{
+	struct resp_task *task = first, *store = NULL;
+
+	while (task && !resp_action_may_write(&task->action))
+		task = task->next;
+	for (const struct resp_task *write = task;
+	     task && removal_counts[task - batch->tasks] == removal_counts[write - batch->tasks];
+	     task = task->next) {
+		if (task != first && is_store(&task->action))
+			store = task;
+	}
+	return store;
+}
+
+/* Lets the tasks on the key of 'first' run at the place of 'unlock', unless that is NULL. */
+static void defer(struct resp_batch *batch, struct resp_task *first, struct resp_task *unlock)
+{
+	if (!unlock)
+		return;
+	first->is_deferred = unlock->is_unlock = true;
+	unlock->first_index = (uint32_t)(first - batch->tasks);
+	batch->unlocks.left++;
+}
+
+static void defer_to_stores(struct resp_batch *batch, uint32_t *removal_counts)
 {
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < batch->count; i++) {
-		counts[i] = count;
-		count += batch->tasks[i].key.at && may_remove(host, &batch->tasks[i].action);
+		removal_counts[i] = count;
+		count += batch->tasks[i].is_unlock;
 	}
-}
-
-/* Returns the task at whose place the tasks on the key of 'first' run as an unlock, or NULL. That is
- * the last one that may remove the key, unless a later task stores it again. A store never takes
- * the key's earlier writes behind the removal of another key, which may be their lock.
- */
-static struct resp_task *find_unlock(const struct resp_session *session, struct resp_task *first,
-				     const uint32_t *removal_counts)
-{
-	const bool is_ordered = session->front.order != FRONT_ORDER_KEY;
-	struct resp_task *unlock = NULL, *store = NULL;
-	bool is_written = false;
-	/* So many removals are before the key's first write, or are its own. */
-	uint32_t harmless_count = 0;
-
-	for (struct resp_task *task = first; task; task = task->next) {
-		const uint32_t removal_count = removal_counts[task - session->batch->tasks];
-
-		if (!is_written)
-			harmless_count = removal_count;
-		is_written |= resp_action_may_write(&task->action);
-		if (may_remove(session->front.host, &task->action)) {
-			unlock = task;
-			harmless_count++;
-		} else if (RESP_VERB(task->action.verb) & RESP_VERBS(RESP_SET, RESP_HINCR_FLOAT)) {
-			if (is_ordered && task != first && removal_count == harmless_count)
-				store = task;
-			unlock = store;
-		}
+	for (struct resp_task *task = batch->tasks; task < batch->tasks + batch->count; task++) {
+		if (task->key.at && !task->follows && !task->is_deferred)
+			defer(batch, task, find_store(batch, task, removal_counts));
 	}
-	return unlock;
 }
 
 /* Advances to the next unlock, which must exist. It is never due ahead of its own place. */
@@ -96,19 +115,12 @@ void resp_unlock_plan(const struct resp_session *session, uint32_t *scratch)
 {
 	struct resp_batch *batch = session->batch;
 
-	count_removals(session->front.host, batch, scratch);
-	for (uint32_t i = 0; i < batch->count; i++) {
-		struct resp_task *task = &batch->tasks[i], *unlock;
-
-		if (!task->key.at || task->follows)
-			continue;
-		unlock = find_unlock(session, task, scratch);
-		if (!unlock)
-			continue;
-		task->is_deferred = unlock->is_unlock = true;
-		unlock->first_index = i;
-		batch->unlocks.left++;
+	for (struct resp_task *task = batch->tasks; task < batch->tasks + batch->count; task++) {
+		if (task->key.at && !task->follows)
+			defer(batch, task, find_removal(session->front.host, task));
 	}
+	if (session->front.order != FRONT_ORDER_KEY)
+		defer_to_stores(batch, scratch);
 	if (batch->unlocks.left == 0)
 		return;
 	seek_unlock(batch);

@@ -12,7 +12,8 @@
  * their order, and if the replies of many reads would pile up behind its own.
  *
  * Where different keys keep their order, a key's last store counts as an unlock too, if earlier tasks
- * name the key. So in GET version, SET page, SET version, the version is written last.
+ * name the key. So in GET version, SET page, SET version, the version is written last. A store behind
+ * another key's removal does not count if its key was written before that, which may need the lock.
  *
  * It runs on the thread that serves the connection.
  */

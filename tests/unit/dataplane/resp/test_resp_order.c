@@ -243,7 +243,8 @@ static void a_transaction_frees_its_lock_last_in_every_order(void)
 static void a_transaction_writes_a_key_at_the_place_of_its_last_store(void)
 {
 	static const char *const rows[] = { "GET %\nSET $ 1\nSET % 1", "SET % 0\nSET $ 1\nSET % 1",
-					    "SET $ 1\nSET % 1\nEXPIRE $ 60" };
+					    "SET $ 1\nSET % 1\nEXPIRE $ 60",
+					    "SET % 0\nDEL $\nSET $ 1\nSET % 1" };
 
 	for (size_t i = 0; i < 2 * RTE_DIM(rows); i++) {
 		struct story *story =
