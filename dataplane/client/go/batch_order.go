@@ -7,10 +7,7 @@
 
 package godwit
 
-import (
-	"context"
-	"errors"
-)
+import "context"
 
 func (k Kind) onlyReads() bool {
 	return k == OpGet || k == OpGetItem || k == OpExists || k == OpTTL
@@ -81,7 +78,7 @@ func (c *Client) runInOrder(ctx context.Context, ops []Op) []Result {
 		}
 		for i, result := range c.runTogether(ctx, sent) {
 			results[places[i]] = result
-			if errors.Is(result.Err, ErrUnavailable) || errors.Is(result.Err, ErrOutcomeUnknown) {
+			if hasTimedOut(result.Err) {
 				timedOut[sent[i].Key] = true
 			}
 		}

@@ -64,6 +64,8 @@ type Error struct {
 	text  string
 	kind  error
 	cause error
+	// This is libgodwit's status, or 0 if the failure has none.
+	code status
 	// This is the part of an interrupted call's text that names a failed login or a stranger.
 	reason string
 }
@@ -164,7 +166,19 @@ func failure(name, key string, code status, reason string) *Error {
 	if reason == "" {
 		reason = known.advice
 	}
-	return &Error{Op: name, Key: key, kind: known.kind, text: join(C.GoString(C.godwit_status_text(code)), reason)}
+	return &Error{Op: name, Key: key, kind: known.kind, code: code, text: join(C.GoString(C.godwit_status_text(code)), reason)}
+}
+
+// hasTimedOut reports whether an operation has failed because the cluster has not served it in time.
+func hasTimedOut(err error) bool {
+	if failed, isFailure := err.(*Error); isFailure {
+		switch failed.code {
+		case C.GODWIT_UNKNOWN, C.GODWIT_TIMEOUT, C.GODWIT_NO_SERVER, C.GODWIT_NOT_OWNER,
+			C.GODWIT_RETRY, C.GODWIT_UNAVAILABLE, C.GODWIT_TOO_FEW_COPIES:
+			return true
+		}
+	}
+	return false
 }
 
 // unsent returns the error of a batch's operation that has waited in vain for an earlier one.

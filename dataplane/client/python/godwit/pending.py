@@ -44,8 +44,6 @@ class Work:
 
     def fail(self, index: int, error: Exception) -> None:
         self.has_failed = True
-        if self.stages:
-            self.stages.note_failure(index, error)
         self.outcomes[index] = error
 
     def finish(self) -> None:
@@ -125,6 +123,8 @@ class Pending:
                 try:
                     outcomes[index] = self._handle.outcome(work.operation_at(index), self._completions[place].result)
                 except Exception as error:
+                    if work.stages:
+                        work.stages.note_failure(index, status)
                     work.fail(index, error)
             if len(outcomes) >= work.submitted:
                 self._go_on(tag >> INDEX_BITS, work)
@@ -155,9 +155,10 @@ class Pending:
             packed = bytearray().join([wanted.native for wanted in work.operations[start:end]])
             enqueue, address = LIBRARY.godwit_enqueue, ctypes.addressof(ctypes.c_char.from_buffer(packed))
             size = ctypes.sizeof(native.Operation)
-        index, work.submitted = start, end
+        index, stop, work.submitted = start, -1, end
         while index < end:
-            stop = work.stages.first_too_late(index, end) if work.stages else end
+            if index > stop:
+                stop = work.stages.first_too_late(index, end) if work.stages else end
             self._refusal.value = Status.CLOSED
             if index < stop and not self._is_closing:
                 index += enqueue(self._handle.pointer, address + (index - start) * size, stop - index, number << INDEX_BITS | index,

@@ -7,11 +7,11 @@ operation takes the earliest stage that its key allows.
 import bisect
 from typing import Any
 
-from godwit.errors import OutcomeUnknownError, UnavailableError
-from godwit.native import Opcode
+from godwit.native import Opcode, Status
 from godwit.operation import Operation
 
 READS = {Opcode.GET, Opcode.GET_FLAGS, Opcode.EXISTS, Opcode.TTL}
+TIMED_OUT = {Status.UNKNOWN, Status.TIMEOUT, Status.NO_SERVER, Status.NOT_OWNER, Status.RETRY, Status.UNAVAILABLE, Status.TOO_FEW_COPIES}
 
 
 def passing_kind(wanted: Operation[Any]) -> object:
@@ -45,8 +45,8 @@ class Stages:
     def end_of_stage(self, index: int) -> int:
         return bisect.bisect_right(self._stages, self._stages[index])
 
-    def note_failure(self, index: int, error: Exception) -> None:
-        if isinstance(error, (UnavailableError, OutcomeUnknownError)):
+    def note_failure(self, index: int, status: int) -> None:
+        if status in TIMED_OUT:
             self._timed_out.add(self.operations[index].key)
 
     def first_too_late(self, start: int, end: int) -> int:

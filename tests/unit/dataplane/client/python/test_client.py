@@ -65,6 +65,18 @@ class Clients(unittest.TestCase):
         self.assertEqual([call.args[2] for call in enqueue.call_args_list], [2])
         self.assertEqual([error.key for error in caught.exception.results], [b"a", b"b"] * 1000)
 
+    def test_a_closed_batch_of_asyncio_reports_no_timeout(self):
+        async def execute():
+            client = godwit.AsyncClient(self.address, timeout=20)
+            call = asyncio.ensure_future(client.execute([godwit.operation.delete("k")] * 3))
+            await asyncio.sleep(0.01)
+            client.close()
+            await call
+
+        with self.assertRaises(godwit.UnavailableError) as caught:
+            asyncio.run(execute())
+        self.assertEqual(["Use a new client" in str(error) for error in caught.exception.results], [True] * 3)
+
     def test_wrong_arguments_are_refused(self):
         for servers in ("", "127.0.0.1:99999", "127.0.0.1:x"):
             with self.subTest(servers), self.assertRaisesRegex(godwit.UnavailableError, "Each server is ADDRESS"):
