@@ -103,11 +103,17 @@ enum status request_room_put_piece(struct core *core, const struct key_ref *key,
 				   const struct item *old, const struct large_upload_name *name,
 				   const struct large_piece *piece)
 {
+	const uint64_t shortages = shard_shortages(core->shard);
 	enum status status = begin_parts(core, key, old, piece->total, piece->size);
+	bool lacks_memory = true;
 
-	if (status != STATUS_OK)
-		return status;
-	status = large_upload_put(core->shard, key, name, piece);
-	end_write(core);
+	if (status == STATUS_OK) {
+		status = large_upload_put(core->shard, key, name, piece);
+		end_write(core);
+		/* A piece may also wait for earlier ones, or for a place among the uploads. */
+		lacks_memory = shard_shortages(core->shard) != shortages;
+	}
+	if (status == STATUS_RETRY && lacks_memory)
+		core_count(&core->counters, COUNT_WRITES_AWAITING_MEMORY);
 	return status;
 }

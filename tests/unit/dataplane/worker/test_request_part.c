@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "dataplane/wire/wire_part.h"
+#include "storage/shard_state.h"
 #include "tests/unit/dataplane/worker/story.h"
 
 #define TOTAL 50000u
@@ -177,6 +178,31 @@ static void what_is_never_finished_is_not_kept(void)
 	story_end(&story);
 }
 
+static void only_a_piece_that_waits_for_memory_is_counted(void)
+{
+	struct item *parts[1024];
+	struct shard *shard;
+	struct story story;
+	uint32_t count = 0;
+
+	story_begin_sized(&story, 4u << 20);
+	shard = story.node.cores[0]->shard;
+	shard->policy = EVICTION_ON;
+	CHECK_STATUS(put_sized(&story, "k", 800 * PART_SIZE, 0, PART_SIZE, PART_SIZE), WIRE_OK);
+	/* This piece is too far ahead of the missing ones. */
+	CHECK_STATUS(put_sized(&story, "k", 800 * PART_SIZE, 700 * PART_SIZE, PART_SIZE, PART_SIZE),
+		     WIRE_RETRY);
+	CU_ASSERT_EQUAL(unit_node_counter(&story.node, "writes_awaiting_memory"), 0);
+	while (count < RTE_DIM(parts) && (parts[count] = large_part_create_blank(shard)))
+		count++;
+	CHECK_STATUS(put_sized(&story, "k", 800 * PART_SIZE, 30 * PART_SIZE, PART_SIZE, PART_SIZE),
+		     WIRE_RETRY);
+	CU_ASSERT_EQUAL(unit_node_counter(&story.node, "writes_awaiting_memory"), 1);
+	while (count > 0)
+		large_part_drop_blank(shard, &parts[--count]);
+	story_end(&story);
+}
+
 static void a_write_that_does_not_happen_ends_the_upload(void)
 {
 	struct story story;
@@ -274,6 +300,7 @@ int main(void)
 		UNIT_TEST(parts_may_come_in_any_order_and_twice),
 		UNIT_TEST(parts_that_make_no_sense_are_refused),
 		UNIT_TEST(what_is_never_finished_is_not_kept),
+		UNIT_TEST(only_a_piece_that_waits_for_memory_is_counted),
 		UNIT_TEST(a_write_that_does_not_happen_ends_the_upload),
 		UNIT_TEST(other_operations_meet_a_large_value),
 		UNIT_TEST(parts_of_any_value_can_be_read),
