@@ -73,11 +73,15 @@ struct item_memory *shard_memory(const struct shard *shard);
 /* A shard can evict only what it owns. Left alone, the fullest node would give up all of that for the copies of others. So owners evict for it. */
 
 bool shard_evicts(const struct shard *shard);
-/* Whether it had to evict just now or, while partitions arrive, within the last seconds. */
+/* Whether it had to evict just now or, while partitions arrive, within the last seconds. A cache that owes memory and has no free
+ * slab is full too.
+ */
 bool shard_is_full(const struct shard *shard);
 /* Bytes of keys and values: the mean of the partitions in use that are no copies. */
 uint64_t shard_mean_owned_bytes(const struct shard *shard);
-/* The next background slice evicts, if the policy allows it, although there may be room here. */
+/* The next background slice evicts, if the policy allows it, although there may be room here. While no new keys come, the following
+ * slices go on until a small share of the items is gone. Requests do not add up.
+ */
 void shard_ask_to_evict(struct shard *shard);
 
 /* The partition, just finalized, expires what it has by a clock that is not behind 'clock_ms', that of its owner up to now. */

@@ -79,6 +79,9 @@ struct shard {
 	uint32_t refused_size;   /* bytes of the item that last found no memory */
 	uint64_t full_until_ms;  /* it had to evict shortly before */
 	bool is_asked_to_evict;  /* by a backup */
+	int64_t asked_bytes;     /* that backup waits for the eviction of at least so much */
+	uint64_t asked_written;  /* clock.written had this value at the last request */
+	uint64_t quiet_from_ms;  /* the shard counts as quiet from then on, unless that changes */
 	struct large_uploads *uploads;
 	struct large_reads *reads;
 	struct large_checks *large_checks;

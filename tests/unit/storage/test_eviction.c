@@ -348,6 +348,66 @@ static void a_shard_whose_slabs_another_one_needs_counts_as_full(void)
 	fixture_close(&fixture);
 }
 
+/* --- For a backup --- */
+
+#define PAGE_SIZE_BYTES 1000u
+
+static void fill_with_pages(struct fixture *fixture, size_t memory_bytes, uint64_t count)
+{
+	const struct fixture_options options = { .memory_bytes = memory_bytes,
+						 .shared_bytes = memory_bytes,
+						 .partition_count = PARTITIONS,
+						 .eviction = EVICTION_ON };
+
+	fixture_open(fixture, &options);
+	for (uint64_t number = 0; number < count; number++) {
+		struct shard_batch batch;
+		struct fixture_key key;
+
+		fixture_batch_one(fixture, &batch, &key, number);
+		CU_ASSERT_FATAL(put_sized(fixture, &batch, PAGE_SIZE_BYTES) == STATUS_OK);
+		fixture_turn(fixture);
+	}
+}
+
+/* The backup's next request may be a slow round trip away. */
+static void one_request_of_a_backup_evicts_a_share_of_the_items(void)
+{
+	const uint64_t count = 20000;
+	struct fixture fixture;
+
+	fill_with_pages(&fixture, 32 << 20, count);
+	/* Beside writes, a request costs one slice. */
+	shard_ask_to_evict(fixture.shard);
+	for (uint32_t i = 0; i < 2000; i++)
+		shard_background(fixture.shard, fixture.now_ms, 16);
+	CU_ASSERT(fixture_items(&fixture) < count && fixture_items(&fixture) >= count - 100);
+	fixture.now_ms += 100;
+	shard_set_now(fixture.shard, fixture.now_ms);
+	shard_ask_to_evict(fixture.shard);
+	shard_ask_to_evict(fixture.shard);
+	for (uint32_t i = 0; i < 2000; i++)
+		shard_background(fixture.shard, fixture.now_ms, 16);
+	CU_ASSERT(fixture_items(&fixture) <= count - count / 80);
+	CU_ASSERT(fixture_items(&fixture) >= count - count / 40);
+	fixture_close(&fixture);
+}
+
+/* A worker that has waited long for a CPU answers its owners before its next background slice. */
+static void a_cache_in_debt_is_full_without_a_slice(void)
+{
+	struct fixture fixture;
+
+	fill_with_pages(&fixture, 4 << 20, 2000);
+	CU_ASSERT_FALSE(shard_is_full(fixture.shard));
+	item_memory_borrow_anyway(fixture.memory, 3 << 20);
+	item_memory_housekeeping(fixture.memory);
+	CU_ASSERT_TRUE(shard_is_full(fixture.shard));
+	item_memory_repay(fixture.memory, 3 << 20);
+	CU_ASSERT_FALSE(shard_is_full(fixture.shard));
+	fixture_close(&fixture);
+}
+
 /* --- No grace period --- */
 
 /* Writes new keys for 'rounds' milliseconds, with turns of the background but no grace period.
@@ -926,6 +986,8 @@ int main(void)
 		UNIT_TEST(workers_hit_as_often_as_one),
 		UNIT_TEST(a_batch_copes_with_eviction_under_it),
 		UNIT_TEST(what_is_found_is_the_last_write),
+		UNIT_TEST(one_request_of_a_backup_evicts_a_share_of_the_items),
+		UNIT_TEST(a_cache_in_debt_is_full_without_a_slice),
 		{ NULL, NULL },
 	};
 
