@@ -158,7 +158,7 @@ class Pending:
         index, stop, work.submitted = start, -1, end
         while index < end:
             if index > stop:
-                stop = work.stages.first_too_late(index, end) if work.stages else end
+                stop = work.stages.first_too_late(index, end) if work.stages and not self._is_closing else end
             self._refusal.value = Status.CLOSED
             if index < stop and not self._is_closing:
                 index += enqueue(self._handle.pointer, address + (index - start) * size, stop - index, number << INDEX_BITS | index,
