@@ -680,6 +680,9 @@ bool front_slot_is_key_queue_empty(const struct front_session *session, const ui
 void front_slot_queue(struct front_session *session, const uint8_t *key, uint32_t key_size,
 		      enum front_use use);
 
+/* Whether any unfinished reply slot of the session may write. */
+bool front_slots_may_write(const struct front_session *session);
+
 /* Whether a slot whose turn has come should fail at once; see proxy_has_waited_in_vain(). */
 bool front_slot_has_waited_in_vain(const struct front_slot *slot);
 

@@ -234,6 +234,15 @@ bool front_slot_is_key_queue_empty(const struct front_session *session, const ui
 	return !*find_key_queue(session, core_key_hash(session->host->core->shared, key, key_size));
 }
 
+bool front_slots_may_write(const struct front_session *session)
+{
+	for (const struct front_slot *slot = session->first; slot; slot = slot->next) {
+		if (slot->use >= FRONT_USE_WRITE)
+			return true;
+	}
+	return false;
+}
+
 bool front_slot_has_waited_in_vain(const struct front_slot *slot)
 {
 	const struct front_session *session = slot->request.caller;
