@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "dataplane/client/client_operation.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_partition.h"
 
@@ -21,8 +22,7 @@ struct client_key_use {
 
 static enum use_kind kind_of(const struct godwit_operation *operation)
 {
-	/* The higher bits of a client's opcode only choose a variant. */
-	const uint8_t opcode = (uint8_t)operation->opcode;
+	const uint8_t opcode = wire_opcode_of(operation);
 
 	if (opcode == WIRE_INCREMENT)
 		return operation->has_initial ? USE_INCREMENT_OR_ADD : USE_INCREMENT;

@@ -26,11 +26,6 @@ static_assert(GODWIT_TTL_MS_MAX == WIRE_TTL_MS_MAX, "so is the longest time to l
 #define WITH_FLAGS 0x100u
 #define WITH_TYPE 0x400u
 
-static uint8_t wire_opcode_of(const struct godwit_operation *wanted)
-{
-	return (uint8_t)wanted->opcode;
-}
-
 static bool has_flags(const struct godwit_operation *wanted)
 {
 	return wanted->opcode & WITH_FLAGS;

@@ -122,4 +122,10 @@ enum godwit_status client_operation_create(struct client_operation **operation,
  */
 bool client_operation_reuse(struct client_operation *spare, const struct godwit_operation *wanted);
 
+/* The higher bits of a client's opcode only choose a variant. */
+static inline uint8_t wire_opcode_of(const struct godwit_operation *wanted)
+{
+	return (uint8_t)wanted->opcode;
+}
+
 #endif
