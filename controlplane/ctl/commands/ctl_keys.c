@@ -45,8 +45,10 @@ static enum ctl_exit run_keys(struct ctl *ctl, int argc, char **argv)
 
 	while (key_listing_next(&listing, &code)) {
 		count += json_array_size(json_object_get(listing.page, "keys"));
-		json_array_foreach(json_object_get(listing.page, "keys"), i, key) left_out +=
-			!print_key(ctl, key, ctl->is_redirected);
+		json_array_foreach(json_object_get(listing.page, "keys"), i, key)
+		{
+			left_out += !print_key(ctl, key, ctl->is_redirected);
+		}
 	}
 	key_listing_close(&listing);
 	if (code == CTL_OK && left_out > 0)
