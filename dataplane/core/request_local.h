@@ -54,7 +54,20 @@ struct request_local {
 	/* The last 'tail_size' bytes of the datagram are taken from here. */
 	const uint8_t *tail;
 	uint32_t tail_size;
+	/* These two link the request with others, as those of struct packet_view do. */
+	bool is_lead;
+	uint8_t lead_distance;
 };
+
+/* Returns whether the request is a continuation. Its first operation is then a follower of the last
+ * one in an earlier request, the lead. So a long series of writes need not wait for the replica
+ * between its datagrams. A continuation is never forwarded, because only the worker that has
+ * executed the lead knows whether that has finished.
+ */
+static inline bool request_is_continuation(const struct packet_view *view)
+{
+	return view->is_local && view->lead_distance != 0;
+}
 
 /* The packet as a worker finds it in its mailbox. NULL: there is no memory, and it is lost, as on any way. */
 struct rte_mbuf *request_local_packet(const struct core_shared *shared,

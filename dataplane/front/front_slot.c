@@ -5,8 +5,8 @@
  * only causes a needless wait.
  *
  * The slots of a queue that have started are always of one kind: reads, the writes of one command,
- * the requests of one datagram, or the queued slots of one key. So a slot can usually tell from its
- * predecessor alone whether it may start.
+ * the requests of one datagram and its continuations, or the queued slots of one key. So a slot can
+ * usually tell from its predecessor alone whether it may start.
  *
  * It runs on the thread that serves the connection.
  */
@@ -124,8 +124,8 @@ static bool may_start(const struct front_slot *slot)
 		 may_be_passed(find_same_key(slot->older, slot->hash), slot->use));
 }
 
-/* Adds the slot's request to the unsent datagram that has all older requests of its key queue.
- * Returns false if that is not possible. 'op' is NULL if proxy_keep() has copied it.
+/* Adds the slot's request to the datagram that has all older requests of its key queue, or
+ * continues that. Returns false if that is not possible. 'op' is NULL if proxy_keep() has copied it.
  */
 static bool follow(const struct front_slot *older, struct front_slot *slot, uint32_t hash,
 		   const struct wire_request_op *op)

@@ -333,8 +333,8 @@ struct proxy_lead {
 };
 
 /* Adds 'op' to the datagram of the leading request, to be executed only if that one finishes. 'op'
- * is NULL after proxy_keep(). Returns false, and changes nothing, if the two cannot share a
- * datagram.
+ * is NULL after proxy_keep(). A write for this node may begin a continuation of that datagram.
+ * Returns false, and changes nothing, if the two cannot travel together.
  */
 bool proxy_follow(struct proxy *proxy, struct proxy_lead lead, struct proxy_request *request,
 		  const struct wire_request_op *op);

@@ -24,11 +24,12 @@ void proxy_put_into(struct proxy *proxy, struct proxy_datagram *datagram,
 struct proxy_datagram *proxy_datagram_for(struct proxy *proxy, uint32_t destination,
 					  const struct wire_request_op *op);
 
-/* Makes a request for 'op' in 'datagram'. Returns false if the datagram has no room or does not go
- * where the operation's first attempt would, or if the partition is known not to answer.
+/* Makes a request for 'op' in 'datagram', or in a continuation if that is full or closed. Returns
+ * false if neither is possible, if the datagram does not go where the operation's first attempt
+ * would, or if the partition is known not to answer.
  */
-bool proxy_ask_in(struct proxy *proxy, struct proxy_datagram *datagram, uint32_t partition,
-		  struct proxy_request *request, const struct wire_request_op *op);
+bool proxy_ask_behind(struct proxy *proxy, struct proxy_datagram *datagram, uint32_t partition,
+		      struct proxy_request *request, const struct wire_request_op *op);
 
 /* Schedules the request to be sent in a new datagram after 'delay_ms'. */
 void proxy_ask_again(struct proxy *proxy, struct proxy_request *request, uint64_t delay_ms);

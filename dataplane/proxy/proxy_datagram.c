@@ -224,6 +224,8 @@ static struct rte_mbuf *make_packet(const struct proxy *proxy,
 			    .token = datagram->token,
 			    .sequence = datagram->sequence,
 			    .map_version = datagram->options },
+		.is_lead = datagram->is_lead,
+		.lead_distance = datagram->lead_distance,
 	};
 
 	if (unlikely(datagram->bytes[WIRE_HEADER_SIZE] == WIRE_PUT_PART)) {

@@ -55,11 +55,14 @@ bool proxy_follow(struct proxy *proxy, struct proxy_lead lead, struct proxy_requ
 	}
 	if (!datagram->takes_followers ||
 	    !keeps_order(proxy, lead, wire_opcode_rule(op->opcode)->is_write) ||
-	    !proxy_ask_in(proxy, datagram, partition_of(proxy, lead.follower_hash), request, op))
+	    !proxy_ask_behind(proxy, datagram, partition_of(proxy, lead.follower_hash), request,
+			      op))
 		return false;
 	request->marks |= PROXY_MARK_FOLLOWS;
 	request->marks |= lead.request->marks & PROXY_MARK_ANY_WORKER;
-	datagram->options |= 1u << (datagram->count - 1);
+	/* The first operation of a continuation is a follower without a bit. */
+	if (request->datagram == datagram)
+		datagram->options |= 1u << (datagram->count - 1);
 	if (kept)
 		proxy_release(proxy, kept);
 	return true;

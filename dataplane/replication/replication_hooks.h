@@ -123,6 +123,16 @@ static inline void replication_note_batch(struct core *core, const struct reques
 		replication_wait_note(core, request, 0, core->batch.keys.count, answers);
 }
 
+/* Lets the reply to the batch's only request wait until the replicas have all writes of the
+ * partition. A continuation that changes nothing must not be answered while a failover could still
+ * undo its lead.
+ */
+static inline void replication_await_partition(struct core *core, uint16_t partition)
+{
+	if (core->has_backups)
+		replication_wait_note_partition(core, partition);
+}
+
 /* Lets the reply to the batch's only request leave without waiting for backups. A failover may undo
  * what it says, so this is only for the reads of a tentative reservation.
  */

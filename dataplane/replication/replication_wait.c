@@ -413,6 +413,20 @@ void replication_wait_note(struct core *core, const struct request *request, uin
 	core->replication->noted_ops = 0;
 }
 
+void replication_wait_note_partition(struct core *core, uint16_t partition)
+{
+	struct replication *replication = core->replication;
+	const struct copy_outs *outs = &replication->out[partition];
+
+	if (replication->settings.answers_at_once)
+		return;
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (out->is_needed &&
+		    partition_version(out->feed.partition) > out->status.version_acked)
+			copy_need_add(&replication->noted, out->stream_slot, partition);
+	}
+}
+
 /* Returns whether the partition's worker has published that a reply about 'item', or a miss, need
  * not wait. Any core may call it, after the lookup, so that it covers every replica of that write.
  */

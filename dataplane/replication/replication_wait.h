@@ -46,6 +46,8 @@ uint64_t replication_wait_version(const struct core *core, uint32_t i, const uin
  */
 void replication_wait_note(struct core *core, const struct request *request, uint32_t first,
 			   uint32_t end, const uint8_t *answer);
+/* Notes that the reply must wait for the streams that lack a write of the partition. */
+void replication_wait_note_partition(struct core *core, uint16_t partition);
 /* Returns the streams that an executed request's reply must wait for; with none it may be sent. If
  * a read finds no room to wait, its answers are changed to RETRY.
  */

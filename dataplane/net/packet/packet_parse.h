@@ -59,6 +59,11 @@ struct packet_view {
 	 */
 	bool is_forwarded;
 	bool is_local; /* the control thread's, see proxy.h. Never set by packet_parse(). */
+	/* These two are valid only with 'is_local'. The request is continued by a later one, and it
+	 * continues the one whose sequence is lower by 'lead_distance', unless that is 0.
+	 */
+	bool is_lead;
+	uint8_t lead_distance;
 };
 static_assert(sizeof(struct packet_view) <= 64, "one cache line");
 
