@@ -3,7 +3,9 @@
 #include "storage/partition.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 #include <urcu-qsbr.h>
 
@@ -617,6 +619,26 @@ static void prefetch_chunk_ahead(const struct partition *partition,
 	__builtin_prefetch(&words[SLOT_CHUNK_SLOTS - 1]);
 }
 
+/* Returns a bit for each word of a chunk that equals 'wanted' under 'mask'. The compiler compares
+ * several words at once, and each multiplication gathers the lowest bits of eight bytes in its highest byte.
+ */
+static uint64_t match_words(const uint32_t *words, uint32_t mask, uint32_t wanted)
+{
+	uint8_t is_equal[SLOT_CHUNK_SLOTS];
+	uint64_t matches = 0;
+
+	static_assert(SLOT_CHUNK_SLOTS == 64, "the result has a bit for each slot of a chunk");
+	for (uint32_t i = 0; i < SLOT_CHUNK_SLOTS; i++)
+		is_equal[i] = (words[i] & mask) == wanted;
+	for (uint32_t i = 0; i < SLOT_CHUNK_SLOTS; i += 8) {
+		uint64_t eight;
+
+		memcpy(&eight, &is_equal[i], sizeof(eight));
+		matches |= le64toh(eight) * UINT64_C(0x0102040810204080) >> 56 << i;
+	}
+	return matches;
+}
+
 /* A slot's word tells the table, so the other items are not touched. */
 uint32_t partition_scan_next_in_table(const struct partition *partition,
 				      struct partition_scan *scan, uint32_t name, uint32_t slot_max,
@@ -625,21 +647,26 @@ uint32_t partition_scan_next_in_table(const struct partition *partition,
 	const uint32_t mask = (2u << partition->tables->name_bits) - 1,
 		       wanted = name << 1 | SLOT_USED;
 	const uint32_t end = scan->next + MIN(slot_max, scan->end - scan->next);
-	uint32_t found[SHARD_BATCH_MAX], count = 0, slot = scan->next;
+	uint32_t locators[SHARD_BATCH_MAX], count = 0, slot = scan->next;
 
 	assert(item_max <= SHARD_BATCH_MAX);
 	while (slot < end && count < item_max) {
-		const uint32_t *word = partition_slot_at(partition, slot);
-		const uint32_t chunk_end = MIN((slot | (SLOT_CHUNK_SLOTS - 1)) + 1, end);
+		const uint32_t first = slot - slot % SLOT_CHUNK_SLOTS;
+		const uint32_t *words = partition_slot_at(partition, first);
+		uint64_t matches = match_words(words, mask, wanted) & UINT64_MAX << (slot - first);
 
 		prefetch_chunk_ahead(partition, scan, slot);
-		for (; slot < chunk_end && count < item_max; slot++, word++) {
-			found[count] = *word;
-			count += (*word & mask) == wanted;
+		slot = MIN(first + SLOT_CHUNK_SLOTS, end);
+		matches &= UINT64_MAX >> (first + SLOT_CHUNK_SLOTS - slot);
+		for (; matches != 0 && count < item_max; matches &= matches - 1) {
+			locators[count] = words[__builtin_ctzll(matches)] >> 1;
+			index_locator_prefetch(partition->tables, locators[count++]);
 		}
+		if (matches != 0)
+			slot = first + (uint32_t)__builtin_ctzll(matches);
 	}
 	scan->next = slot;
 	for (uint32_t i = 0; i < count; i++)
-		items[i] = index_locator_item(partition->tables, found[i] >> 1);
+		items[i] = index_locator_item(partition->tables, locators[i]);
 	return count;
 }

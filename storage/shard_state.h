@@ -198,7 +198,8 @@ static inline enum status shard_retry_if_sweeping(const struct shard *shard, enu
 
 /* --- shard_background.c --- */
 
-/* Moves a few entries of the index to their new table. */
+/* Moves at most SHARD_MOVE_ENTRIES entries of the index to their new table. Their cache misses overlap. */
+#define SHARD_MOVE_ENTRIES 32u
 void shard_move_entries(struct shard *shard);
 /* Evicts what was not read lately among the next items. Returns the work done: see eviction_sweep(). */
 uint32_t shard_evict(struct shard *shard, uint32_t work_max);

@@ -54,14 +54,16 @@ uint32_t slot_walk_step(struct slot_walk *walk, uint32_t slot_max, uint64_t expi
 	return walk->scan.next - start;
 }
 
-void slot_walk_step_in_table(struct slot_walk *walk, uint32_t slot_max, uint32_t name,
-			     struct item **items, uint32_t *item_count)
+uint32_t slot_walk_step_in_table(struct slot_walk *walk, uint32_t slot_max, uint32_t name,
+				 struct item **items, uint32_t item_max)
 {
-	*item_count = 0;
+	uint32_t count;
+
 	if (walk->partition_count == 0 || pass_gap(walk, slot_max) > 0)
-		return;
-	*item_count = partition_scan_next_in_table(walk->partition, &walk->scan, name, slot_max,
-						   (const struct item **)items, SLOT_WALK_ITEMS);
-	for (uint32_t i = 0; i < *item_count; i++)
-		__builtin_prefetch(items[i], 1);
+		return 0;
+	count = partition_scan_next_in_table(walk->partition, &walk->scan, name, slot_max,
+					     (const struct item **)items, item_max);
+	for (uint32_t i = 0; i < count; i++)
+		item_prefetch(items[i]);
+	return count;
 }

@@ -39,8 +39,11 @@ static inline bool slot_walk_is_between_rounds(const struct slot_walk *walk)
 uint32_t slot_walk_step(struct slot_walk *walk, uint32_t slot_max, uint64_t expired_at_ms,
 			struct item **items, uint32_t *item_count);
 
-/* The same for the items whose entries are in the index's table of that name. It goes on beyond a chunk. */
-void slot_walk_step_in_table(struct slot_walk *walk, uint32_t slot_max, uint32_t name,
-			     struct item **items, uint32_t *item_count);
+/* Takes one step that finds only the items whose entries are in the index's table of that name, and
+ * returns their number. It goes on beyond a chunk, but stays in one partition. The items were
+ * prefetched. 'item_max' is at most SHARD_BATCH_MAX.
+ */
+uint32_t slot_walk_step_in_table(struct slot_walk *walk, uint32_t slot_max, uint32_t name,
+				 struct item **items, uint32_t item_max);
 
 #endif

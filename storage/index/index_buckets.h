@@ -82,6 +82,12 @@ static inline void index_buckets_prefetch(const struct index_buckets *buckets, u
 	rte_prefetch0(&buckets->first[index_primary(buckets, digest)]);
 }
 
+static inline void index_buckets_prefetch_both(const struct index_buckets *buckets, uint64_t digest)
+{
+	index_buckets_prefetch(buckets, digest);
+	rte_prefetch0(&buckets->first[index_secondary(buckets, digest)]);
+}
+
 /* Two bits for each place of the bucket that has the tag of 'digest'. One comparison: a branch on where the tag is cannot be predicted. */
 static inline uint32_t index_equal_tags(const struct index_bucket *bucket, uint64_t digest)
 {

@@ -306,17 +306,25 @@ uint32_t index_previous_name(const struct index *index)
 	return index->changed->previous->name;
 }
 
+/* Fetches both buckets of a key in the table that its entry leaves, and both in the one that it enters. */
+static void prefetch_move(const struct index_section *section, uint64_t half)
+{
+	index_buckets_prefetch_both(&section->buckets, half);
+	index_buckets_prefetch_both(&section->previous->table->buckets, half);
+}
+
 void index_move(struct index *index, const struct key_digest *digests, struct item *const *items,
 		uint32_t count, const struct index_mover *mover)
 {
 	const struct index_table *previous = index->changed->previous->table;
 
+	for (uint32_t i = 0; i < RTE_MIN(count, INDEX_PREFETCH_KEYS); i++)
+		prefetch_move(index->changed, digests[i].low);
 	for (uint32_t i = 0; i < count; i++) {
-		index_prefetch(index, digests[i], true);
-		index_buckets_prefetch(&previous->buckets, digests[i].low);
-	}
-	for (uint32_t i = 0; i < count; i++)
+		if (i + INDEX_PREFETCH_KEYS < count)
+			prefetch_move(index->changed, digests[i + INDEX_PREFETCH_KEYS].low);
 		index_move_entry(index, digests[i], items[i], mover);
+	}
 	if (previous->entry_count == 0)
 		end_move(index, index->changed);
 }

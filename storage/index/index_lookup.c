@@ -191,9 +191,10 @@ void index_prefetch(const struct index *index, struct key_digest digest, bool in
 {
 	const struct index_buckets *buckets = &index_section_of(index, digest)->buckets;
 
-	index_buckets_prefetch(buckets, digest.low);
 	if (inserts)
-		rte_prefetch0(&buckets->first[index_secondary(buckets, digest.low)]);
+		index_buckets_prefetch_both(buckets, digest.low);
+	else
+		index_buckets_prefetch(buckets, digest.low);
 }
 
 struct item *index_lookup_new(const struct index *index, const struct key_ref *key,

@@ -104,6 +104,61 @@ static void published_items_are_scanned_in_slot_order(void)
 	close_fixture(fixture);
 }
 
+/* The slots of the second table's items stand alone, and in runs of several lengths. */
+static bool is_in_second_table(uint32_t slot)
+{
+	return slot % 7 == 0 || slot % 100 >= 30 + slot / 20;
+}
+
+/* The steps begin and end anywhere in a chunk. Items that came after the scan was opened share its last chunk. */
+static void a_scan_of_one_table_finds_each_of_its_items_once(void)
+{
+	static const uint32_t limits[] = { 1, 5, 63, 64 };
+	constexpr uint32_t count = 1000;
+	struct fixture *fixture = open_fixture();
+	struct partition_scan opened;
+
+	fixture->tables.name_bits = 1;
+	fixture->tables.by_name[1] = &fixture->table;
+	for (uint32_t slot = 0; slot < count + 20; slot++) {
+		struct item *item = &fixture->items[slot];
+
+		if (slot == count)
+			partition_scan_open(fixture->first, &opened);
+		CU_ASSERT_EQUAL_FATAL(publish(fixture, item), slot);
+		if (is_in_second_table(slot))
+			partition_slot_link(fixture->first, item,
+					    index_locator(&fixture->tables, 1, (int32_t)slot));
+	}
+	for (uint32_t slot = 0; slot < count; slot += 3) {
+		if (!is_in_second_table(slot))
+			partition_slot_release(fixture->first, &fixture->items[slot], 1);
+	}
+	for (uint32_t n = 0; n < RTE_DIM(limits) * RTE_DIM(limits); n++) {
+		const uint32_t slot_max = 3 * limits[n / RTE_DIM(limits)];
+		const uint32_t item_max = limits[n % RTE_DIM(limits)];
+		struct partition_scan scan = opened;
+
+		while (!partition_scan_is_done(&scan)) {
+			const struct item *items[64];
+			const uint32_t first = scan.next;
+			const uint32_t found = partition_scan_next_in_table(
+				fixture->first, &scan, 1, slot_max, items, item_max);
+			uint32_t seen = 0;
+
+			CU_ASSERT_FATAL(scan.next > first && scan.next - first <= slot_max);
+			CU_ASSERT(found <= item_max && scan.next <= count);
+			for (uint32_t slot = first; slot < scan.next; slot++) {
+				if (is_in_second_table(slot))
+					CU_ASSERT_FATAL(seen < found &&
+							items[seen++] == &fixture->items[slot]);
+			}
+			CU_ASSERT_EQUAL(seen, found);
+		}
+	}
+	close_fixture(fixture);
+}
+
 static void a_taken_slot_is_empty_until_published(void)
 {
 	struct fixture *fixture = open_fixture();
@@ -338,6 +393,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(published_items_are_scanned_in_slot_order),
+		UNIT_TEST(a_scan_of_one_table_finds_each_of_its_items_once),
 		UNIT_TEST(a_taken_slot_is_empty_until_published),
 		UNIT_TEST(released_slots_are_used_again),
 		UNIT_TEST(an_emptied_partition_begins_anew),
