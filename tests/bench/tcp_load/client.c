@@ -2,7 +2,9 @@
 /* Has one connection, with the keys and values that it sends and the replies that it awaits. */
 #include <arpa/inet.h>
 #include <err.h>
+#include <errno.h>
 #include <netinet/tcp.h>
+#include <openssl/err.h>
 #include <unistd.h>
 
 #include "dataplane/loadgen/operation.h"
@@ -72,7 +74,8 @@ void client_await(struct client *client, const char *start, uint64_t key)
 		client->head = client->tail = 0;
 	if (client->head - client->tail == AWAITED_MAX)
 		errx(1, "too many replies are outstanding");
-	client->awaited[client->head++ % AWAITED_MAX] = (struct awaited){ start, key, 0 };
+	client->awaited[client->head++ % AWAITED_MAX] =
+		(struct awaited){ .start = start, .key = key };
 }
 
 /* Returns the bytes before the payload of each message. */
@@ -81,18 +84,45 @@ static size_t header_size(const struct client *client)
 	return client->load->protocol->socket_type == SOCK_DGRAM ? sizeof(udp_header) : 0;
 }
 
-void client_transmit(struct client *client)
+/* Returns whether a read or a write that has moved no bytes may be tried again. */
+static bool is_waiting(const struct client *client, ssize_t result)
 {
-	struct buffer *out = &client->out;
+	int error;
 
-	if (out->size > 0 &&
-	    (client->tls ? SSL_write(client->tls, out->bytes, (int)out->size)
-			 : write(client->fd, out->bytes, out->size)) != (ssize_t)out->size)
-		errx(1, "a server does not read its requests");
-	out->size = header_size(client);
+	if (!client->tls)
+		return result < 0 && errno == EAGAIN;
+	error = SSL_get_error(client->tls, (int)result);
+	/* An error that stays in the thread's queue would be blamed on the next connection. */
+	ERR_clear_error();
+	if (SSL_get_verify_result(client->tls) != X509_V_OK)
+		errx(1, "a server has no valid certificate from %s", client->load->ca_file);
+	return error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE;
 }
 
-void client_receive(struct client *client)
+bool client_try_transmit(struct client *client)
+{
+	struct buffer *out = &client->out;
+	ssize_t size;
+
+	if (out->size == 0)
+		return true;
+	size = client->tls ? SSL_write(client->tls, out->bytes, (int)out->size)
+			   : write(client->fd, out->bytes, out->size);
+	if (size <= 0)
+		return is_waiting(client, size);
+	out->size -= (size_t)size;
+	memmove(out->bytes, out->bytes + size, out->size);
+	return true;
+}
+
+void client_transmit(struct client *client)
+{
+	if (!client_try_transmit(client) || client->out.size > 0)
+		errx(1, "a server does not read its requests");
+	client->out.size = header_size(client);
+}
+
+bool client_try_receive(struct client *client)
 {
 	const size_t header = header_size(client);
 	struct buffer *in = &client->in;
@@ -107,11 +137,20 @@ void client_receive(struct client *client)
 						 : read(client->fd, at, in->room - in->size);
 
 		if (size <= (ssize_t)header)
-			errx(1, "a server has closed a connection, or does not answer");
+			return is_waiting(client, size);
 		if (header > 0)
 			memmove(at, at + header, (size_t)size - header);
 		in->size += (size_t)size - header;
 	} while (client->tls && SSL_has_pending(client->tls));
+	return true;
+}
+
+void client_receive(struct client *client)
+{
+	const size_t unparsed = client->in.size - client->taken;
+
+	if (!client_try_receive(client) || client->in.size == unparsed)
+		errx(1, "a server has closed a connection, or does not answer");
 }
 
 const struct awaited *client_take(struct client *client, struct reply *reply)
@@ -161,20 +200,58 @@ struct reply client_call(struct client *client)
 	return reply;
 }
 
-static void begin_tls(struct client *client, const char *host)
+/* Makes a socket with the further 'flags', and connects it. Returns the error of connect(), or 0. */
+static int dial(struct client *client, const char *server, int flags)
 {
-	client->tls = SSL_new(client->load->tls);
-	if (!client->tls || !SSL_set1_host(client->tls, host) ||
-	    !SSL_set_fd(client->tls, client->fd) || SSL_connect(client->tls) != 1)
-		errx(1, "%s has no TLS with a certificate from %s", host, client->load->ca_file);
+	const struct timeval patience = { .tv_sec = PATIENCE_S };
+	const struct load *load = client->load;
+	struct sockaddr_in to = { .sin_family = AF_INET };
+	char host[INET_ADDRSTRLEN];
+	const int on = 1;
+
+	if (sscanf(server, "%15[^:]:%hu", host, &to.sin_port) != 2 ||
+	    !inet_aton(host, &to.sin_addr))
+		errx(2, "'%s' is no IPv4 address with a port", server);
+	to.sin_port = htons(to.sin_port);
+	client->fd = socket(AF_INET, load->protocol->socket_type | flags, 0);
+	if (client->fd < 0)
+		err(1, "cannot make a socket");
+	setsockopt(client->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+	setsockopt(client->fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+	setsockopt(client->fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
+	if (load->tls) {
+		client->tls = SSL_new(load->tls);
+		if (!client->tls || !SSL_set1_host(client->tls, host) ||
+		    !SSL_set_fd(client->tls, client->fd))
+			errx(1, "cannot set TLS up for %s", host);
+		SSL_set_connect_state(client->tls);
+	}
+	return connect(client->fd, (struct sockaddr *)&to, sizeof(to)) == 0 ? 0 : errno;
+}
+
+void client_begin_connection(struct client *client, const struct load *load, const char *server)
+{
+	client->load = load;
+	client->stamp = rng_mix(clock_read_ns(CLOCK_REALTIME));
+	/* If the connection is refused, the first transfer fails. */
+	dial(client, server, SOCK_NONBLOCK);
+	if (load->secret[0])
+		load->protocol->log_in(client);
+}
+
+void client_end_connection(struct client *client)
+{
+	SSL_free(client->tls);
+	close(client->fd);
+	client->tls = nullptr;
+	client->fd = -1;
+	client->in.size = client->out.size = client->taken = 0;
+	client->head = client->tail = 0;
 }
 
 void client_connect(struct client *client, const struct load *load, const char *server)
 {
-	const struct timeval patience = { .tv_sec = PATIENCE_S };
-	struct sockaddr_in to = { .sin_family = AF_INET };
-	char host[INET_ADDRSTRLEN];
-	const int on = 1;
+	int error;
 
 	client->load = load;
 	client->stamp = rng_mix(clock_read_ns(CLOCK_REALTIME));
@@ -182,22 +259,13 @@ void client_connect(struct client *client, const struct load *load, const char *
 		library_open(client, server);
 		return;
 	}
-	if (sscanf(server, "%15[^:]:%hu", host, &to.sin_port) != 2 ||
-	    !inet_aton(host, &to.sin_addr))
-		errx(2, "'%s' is no IPv4 address with a port", server);
-	to.sin_port = htons(to.sin_port);
-	client->fd = socket(AF_INET, load->protocol->socket_type, 0);
-	if (client->fd < 0)
-		err(1, "cannot make a socket");
-	setsockopt(client->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-	setsockopt(client->fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
-	setsockopt(client->fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
-	if (connect(client->fd, (struct sockaddr *)&to, sizeof(to)) != 0)
-		err(1, "cannot connect to %s", server);
+	error = dial(client, server, 0);
+	if (error != 0)
+		errx(1, "cannot connect to %s: %s", server, strerror(error));
 	if (header_size(client) > 0)
 		client_put(client, udp_header, sizeof(udp_header));
-	if (load->tls)
-		begin_tls(client, host);
+	if (load->tls && SSL_connect(client->tls) != 1)
+		errx(1, "%s has no TLS with a certificate from %s", server, load->ca_file);
 	/* TLS needs a first reply, because unread session tickets would later look like one. */
 	if (load->secret[0])
 		load->protocol->log_in(client);

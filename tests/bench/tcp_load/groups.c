@@ -11,7 +11,7 @@
 #define EVENTS_MAX 64
 
 /* Marks the slots that end the server's own line of CLUSTER NODES. */
-static void ask_for_slots(struct client *client, bool *owns)
+static void ask_for_slots(struct client *client, uint8_t *owns)
 {
 	struct reply reply;
 	char *nodes, *at;
@@ -20,16 +20,9 @@ static void ask_for_slots(struct client *client, bool *owns)
 	reply = client_call(client);
 	nodes = strndup(reply.value, reply.size);
 	at = nodes ? strstr(nodes, "myself") : NULL;
-	at = at ? strstr(at, "connected") : NULL;
 	if (!at)
 		errx(1, "a server does not name itself in CLUSTER NODES");
-	for (at += strlen("connected"); *at == ' ';) {
-		const uint64_t first = strtoul(at + 1, &at, 10);
-		const uint64_t last = *at == '-' ? strtoul(at + 1, &at, 10) : first;
-
-		for (uint64_t slot = first; slot <= last && slot < SLOTS; slot++)
-			owns[slot] = true;
-	}
+	resp_read_slots(at, owns, 1);
 	free(nodes);
 	if (!memchr(owns, 1, SLOTS))
 		errx(1, "a server has no slots");
@@ -38,7 +31,7 @@ static void ask_for_slots(struct client *client, bool *owns)
 static void choose_keys(struct group *group, uint64_t number)
 {
 	const struct load *load = group->load;
-	bool owns[SLOTS] = { false };
+	uint8_t owns[SLOTS] = { 0 };
 
 	if (load->is_cluster)
 		ask_for_slots(group->clients, owns);

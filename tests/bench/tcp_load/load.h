@@ -30,7 +30,9 @@ struct reply {
 struct awaited {
 	/* The reply's line has to begin so. NULL stands for any status or positive number. */
 	const char *start;
+	/* Only the GETs and SETs of 'steps' have a planned time. */
 	uint64_t key, planned_ns;
+	bool is_repeated;
 };
 
 struct buffer {
@@ -87,7 +89,7 @@ struct load {
 	clockid_t cpu_clocks[LIST_MAX];
 	uint32_t server_count, command_count, pid_count;
 	uint32_t clients, keys, size, batch, depth, writes, misses, rate, is_cluster, waits;
-	uint32_t has_one_key;
+	uint32_t has_one_key, overdue_ms;
 	bool has_tags;
 	SSL_CTX *tls;
 	char *pattern;
@@ -103,12 +105,23 @@ void *allocate(size_t size);
 size_t key_write(const struct load *load, uint64_t key, char *text);
 uint32_t key_slot(const struct load *load, uint64_t key);
 
+/* Connects and logs in. The client's calls then wait for the server. A failure ends the program. */
 void client_connect(struct client *client, const struct load *load, const char *server);
+/* Begins a connection on which no call waits, so that a slow server delays no requests to others.
+ * The handshake and the login go ahead of the first request. Use it with the client_try functions.
+ */
+void client_begin_connection(struct client *client, const struct load *load, const char *server);
+/* Closes the connection, and forgets its requests. The client can then be opened again. */
+void client_end_connection(struct client *client);
 void client_put(struct client *client, const void *bytes, size_t size);
 void client_put_value(struct client *client, uint64_t key);
 void client_await(struct client *client, const char *start, uint64_t key);
+/* These two end the program if the connection is broken, or the server is silent for too long. */
 void client_transmit(struct client *client);
 void client_receive(struct client *client);
+/* These two transfer what the socket allows now, and return false if the connection is broken. */
+[[nodiscard]] bool client_try_transmit(struct client *client);
+[[nodiscard]] bool client_try_receive(struct client *client);
 /* Takes the next reply and returns what was awaited, or NULL if no reply is complete. */
 const struct awaited *client_take(struct client *client, struct reply *reply);
 /* Sends one command, and waits for its reply. */
@@ -118,6 +131,8 @@ void reply_check(const struct load *load, const struct awaited *awaited, struct 
 
 const struct protocol *protocol_named(const char *name);
 void resp_command(struct client *client, const char *words, uint64_t key, const char *start);
+/* Sets owners[slot] to 'owner' for each slot in the first line of 'line', of CLUSTER NODES. */
+void resp_read_slots(const char *line, uint8_t *owners, uint8_t owner);
 void library_open(struct client *client, const char *server);
 
 void groups_open(struct load *load);

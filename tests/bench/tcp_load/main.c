@@ -12,7 +12,7 @@ static const char usage[] =
 	"usage: tcp_load OPTION... TURN...\n"
 	"A turn is 'fill', which stores each key, or a number of seconds. Each prints a line of\n"
 	"JSON. '-' reads turns from the input, and 'steps' acts as godwit-bench --steps.\n"
-	"An error, a wrong value and an unplanned miss end the run.\n"
+	"An error, a wrong value and an unplanned miss end the run; 'steps' counts them.\n"
 	"  --server IP:PORT    gets a thread, clients and a share of the keys; repeat it\n"
 	"  --protocol NAME     resp; memcached's text, binary or udp; library for libgodwit\n"
 	"  --ca-file FILE      use TLS\n"
@@ -30,7 +30,8 @@ static const char usage[] =
 	"  --wait 1            resp: send WAIT for one replica after writes\n"
 	"  --command WORDS     resp: send this, with KEY and VALUE replaced; repeat it for a\n"
 	"                      request of several commands\n"
-	"  --one-key 1         all clients send their --command for the same key";
+	"  --one-key 1         all clients send their --command for the same key\n"
+	"  --overdue-ms N      steps: count the answers that take longer as overdue (1000)";
 
 uint64_t clock_read_ns(clockid_t clock)
 {
@@ -87,6 +88,7 @@ static void read_option(struct load *load, const char *name, const char *value)
 		{ "rate", NULL, &load->rate, 0, UINT32_MAX },
 		{ "cluster", NULL, &load->is_cluster, 0, 1 },
 		{ "one-key", NULL, &load->has_one_key, 0, 1 },
+		{ "overdue-ms", NULL, &load->overdue_ms, 1, 1000000 },
 		{ "wait", NULL, &load->waits, 0, 1 },
 		{ 0 },
 	}, *option = options;
@@ -119,6 +121,8 @@ static void prepare_security(struct load *load)
 		errx(2, "cannot read a CA from %s", load->ca_file);
 	SSL_CTX_set_verify(load->tls, SSL_VERIFY_PEER, NULL);
 	SSL_CTX_set_read_ahead(load->tls, 1);
+	/* A client's buffer may grow while a write waits for the socket. */
+	SSL_CTX_set_mode(load->tls, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
 }
 
 static void prepare(struct load *load)
@@ -158,6 +162,7 @@ int main(int argc, char **argv)
 	load.clients = load.batch = load.depth = 1;
 	load.keys = 10000;
 	load.size = 32;
+	load.overdue_ms = 1000;
 	for (; at < argc && strncmp(argv[at], "--", 2) == 0; at += 2)
 		read_option(&load, argv[at] + 2, argv[at + 1]);
 	if (at == argc || load.server_count == 0)

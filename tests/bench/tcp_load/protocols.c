@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Writes the requests of each protocol, says which replies they need, and parses those. */
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <err.h>
 #include <string.h>
 
@@ -78,6 +79,21 @@ void resp_command(struct client *client, const char *words, uint64_t key, const 
 			resp_word(client, words, size);
 	}
 	client_await(client, start, key);
+}
+
+void resp_read_slots(const char *line, uint8_t *owners, uint8_t owner)
+{
+	char *at = memmem(line, strcspn(line, "\n"), "connected", strlen("connected"));
+
+	if (!at)
+		return;
+	for (at += strlen("connected"); at[0] == ' ' && isdigit((unsigned char)at[1]);) {
+		const uint64_t first = strtoul(at + 1, &at, 10);
+		const uint64_t last = *at == '-' ? strtoul(at + 1, &at, 10) : first;
+
+		for (uint64_t slot = first; slot <= last && slot < SLOTS; slot++)
+			owners[slot] = owner;
+	}
 }
 
 static void resp_log_in(struct client *client)
@@ -237,7 +253,8 @@ static void library_get(struct client *client, const uint64_t *keys, uint32_t co
 		library_expect(results[i].status,
 			       keys[i] & KEY_ABSENT ? GODWIT_NOT_FOUND : GODWIT_OK);
 		if (results[i].status == GODWIT_OK)
-			reply_check(client->load, &(struct awaited){ "ok", keys[i], 0 }, reply);
+			reply_check(client->load,
+				    &(struct awaited){ .start = "ok", .key = keys[i] }, reply);
 	}
 }
 
