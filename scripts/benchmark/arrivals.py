@@ -2,12 +2,12 @@
 """Small items arrive at a node that has never held so many, so its index has to grow. Nothing is warmed up, and nodes are on sockets."""
 import contextlib
 import dataclasses
-import mmap
 import pathlib
 import statistics
 import time
 from collections.abc import Callable, Iterator
 
+from benchmark.machine import use_free_pages
 from benchmark.move_rig import LIKE_LIBGODWIT, WITH_WRITES, scratch
 from benchmark.move_round import CALM_S, Figures, medians
 from benchmark.pair import MOVE_S_MAX, Node, Pair, pair
@@ -98,15 +98,6 @@ def settled_cpu_ns(nodes: Pair) -> int:
                                                     for node in nodes.nodes.values()))
     time.sleep(CALM_S)
     return sum(cpu_ns(nodes.nodes[name].server.process.pid) for name in "ab")
-
-
-def use_free_pages(size: int) -> None:
-    """A virtual machine may have given its free pages back to its host, which makes their first use twenty times dearer. Otherwise a
-    round would mostly measure how much the source's process has happened to free before it."""
-    with mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE) as memory:
-        memory.madvise(mmap.MADV_HUGEPAGE)
-        for offset in range(0, size, mmap.PAGESIZE):
-            memory[offset] = 1
 
 
 def one_round(run: Run, build: pathlib.Path, arrival: Arrival) -> Figures:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The machine that measurements run on, and whether it kept its pace."""
 import json
+import mmap
 import os
 import pathlib
 import platform
@@ -31,6 +32,15 @@ def eal_memory(megabytes: int, programs: int = 1) -> list[str]:
     if huge_pages_free_mb() >= programs * megabytes:
         return ["--in-memory"]
     return ["--no-huge", "-m", str(megabytes), "--no-shconf"]
+
+
+def use_free_pages(size: int) -> None:
+    """A virtual machine may have given its free pages back to its host, which makes their first use twenty times dearer. Otherwise a
+    round would mostly measure how much the source's process has happened to free before it."""
+    with mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE) as memory:
+        memory.madvise(mmap.MADV_HUGEPAGE)
+        for offset in range(0, size, mmap.PAGESIZE):
+            memory[offset] = 1
 
 
 def cpu_model() -> str:

@@ -52,6 +52,7 @@ class Node:
     def exchange(self, request: bytes) -> tuple[int, bytes]:
         if not self.connection:
             plain = socket.create_connection((self.host, self.port), ANSWER_S_MAX)
+            plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             self.connection = self.tls.wrap_socket(plain, server_hostname=self.host) if self.tls else plain
         self.connection.sendall(request)
         answer = b""
@@ -87,6 +88,12 @@ class Node:
     def owned(self, by: str = "") -> set[int]:
         """Its partitions or those of another node, as it sees it."""
         return {each["partition"] for each in self.partitions() if each["owner"] == (by or self.name)}
+
+    def sees_copies_on(self, names: Iterable[str]) -> bool:
+        """Returns whether each partition is served, has a replica, and has copies only on these nodes."""
+        allowed = set(names)
+        return all(each["state"] in ("owned", "migrating") and each["backups"] and {each["owner"], *each["backups"]} <= allowed
+                   for each in self.partitions())
 
     def begins_to_take(self, partition: int) -> bool:
         """False while it has as many jobs as it may, or the last move of this partition has not ended."""
@@ -242,23 +249,30 @@ def init(build: pathlib.Path, files: pathlib.Path, count: int, hosts: Sequence[s
     return ["--admin", f"{hosts[0]}:{HTTPS_PORT}", "--ca-file", files / "ca.pem", "--token-file", files / "app.secret"]
 
 
+def server_from_init(build: pathlib.Path, files: pathlib.Path, name: str, host: str, own: Mapping[str, object],
+                     subject: Mapping[str, object], inside: Sequence[str] = ()) -> Server:
+    """Prepares a node without starting it. 'own' may only have addresses, sizes and the kind of port. 'subject' has any other options."""
+    written = files / "godwitd.yaml"
+    (disk := files / name).mkdir()
+    text = written.read_text().replace("/etc/godwit", str(files)).replace("/var/lib/godwit", str(disk)).replace("*:", f"{host}:")
+    # Under a limit, the node chooses the memory for items.
+    (disk / written.name).write_text(re.sub(r"\n  memory: .*", "", text) if "node.memory_max" in own else text)
+    argv = [str(build / "godwitd"), "--config", str(disk / written.name)]
+    options: dict[str, object] = {"node.name": name, **own, **subject}
+    argv += [f"--set={key}={value}" for key, value in options.items()]
+    output_of([sys.executable, str(TESTS / "like_init.py"), str(written), " ".join(subject), *argv])
+    # A stop would hand the items over, and save them.
+    return Server(disk / "godwitd.log", [*inside, *argv], lambda log: " ready " in log, signal.SIGKILL)
+
+
 @contextlib.contextmanager
 def from_init(build: pathlib.Path, files: pathlib.Path, options: Sequence[Mapping[str, object]], subject: Mapping[str, object],
-              inside: Sequence[Sequence[str]] = (), first: int = 0, hosts: Sequence[str] = HOSTS) -> Iterator[Pair]:
-    """Starts a node for each of 'options', which may only have addresses, sizes and the kind of port. 'subject' has any others."""
-    written = files / "godwitd.yaml"
+              inside: Sequence[Sequence[str]] = (), hosts: Sequence[str] = HOSTS) -> Iterator[Pair]:
+    """Starts a node for each of 'options', as server_from_init() describes it."""
     with contextlib.ExitStack() as stack:
         nodes: list[Node] = []
-        for name, host, own, prefix in zip(ALL_NAMES[first:], hosts[first:], options, inside or [()] * len(options)):
-            (disk := files / name).mkdir()
-            text = written.read_text().replace("/etc/godwit", str(files)).replace("/var/lib/godwit", str(disk)).replace("*:", f"{host}:")
-            # Under a limit, the node chooses the memory for items.
-            (disk / written.name).write_text(re.sub(r"\n  memory: .*", "", text) if "node.memory_max" in own else text)
-            argv = [str(build / "godwitd"), "--config", str(disk / written.name)]
-            argv += [f"--set={key}={value}" for key, value in {"node.name": name, **own, **subject}.items()]
-            output_of([sys.executable, str(TESTS / "like_init.py"), str(written), " ".join(subject), *argv])
-            # A stop would hand the items over, and save them.
-            server = stack.enter_context(Server(disk / "godwitd.log", [*prefix, *argv], lambda log: " ready " in log, signal.SIGKILL))
+        for name, host, own, prefix in zip(ALL_NAMES, hosts, options, inside or [()] * len(options)):
+            server = stack.enter_context(server_from_init(build, files, name, host, own, subject, prefix))
             nodes.append(stack.enter_context(contextlib.closing(Node(name, server, files, hosts))))
         wait_until("the cluster to form", lambda: all(any(each["owner"] for each in node.partitions()) for node in nodes))
         yield Trio(nodes, len(nodes[0].partitions()))

@@ -3,7 +3,6 @@
 import pathlib
 import re
 import shutil
-import statistics
 import subprocess
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -111,19 +110,22 @@ def draw_throughput(found: dict[str, dict[Any, float]], path: pathlib.Path) -> N
     draw_bars(path, "Million keys read in a second of one core; more is better", 250, 0.25, panels)
 
 
-def draw_joins(rounds: Sequence[dict[str, dict[str, float]]], path: pathlib.Path) -> None:
-    """Both panels of latency have one scale."""
+def draw_join(found: dict[str, Any], path: pathlib.Path) -> None:
+    """Draws the join of the part changes, if it was measured. Both panels of latency have one scale."""
     def rows(figure: str) -> list[tuple[str, float]]:
-        return [(name, statistics.median(each[name][figure] for each in rounds)) for name in rounds[0]]
+        return [(server, figures[figure]) for server, figures in found["rows"]["join"].items()]
 
-    def text_of(ms: float) -> str:
+    def ms_text(ms: float) -> str:
         return f"{ms:.1f}" if ms < 10 else f"{ms:.0f}"
 
-    slowest, longest = (max(value for _, value in rows(figure)) for figure in ("p99", "the move"))
-    draw_bars(path, "A fourth node joins under load, in milliseconds; less is better", 150, 0.1,
-              [bars("p99 latency before", rows("p99 before"), slowest, text_of),
-               bars("p99 latency meanwhile", rows("p99"), slowest, text_of),
-               bars("length of the migration", rows("the move"), longest, text_of)])
+    if "join" not in found["rows"]:
+        return
+    longest = max(seconds for _, seconds in rows("seconds"))
+    slowest = max(ms for _, ms in rows("p99_before_ms") + rows("p99_ms"))
+    draw_bars(path, f"A fourth node joins a cluster with {found['items']:,} items under load; less is better", 150, 0.1,
+              [bars("the operator waits, s", rows("seconds"), longest, lambda seconds: f"{seconds:.2f}"),
+               bars("p99 latency before, ms", rows("p99_before_ms"), slowest, ms_text),
+               bars("p99 meanwhile, ms", rows("p99_ms"), slowest, ms_text)])
 
 
 def draw_latency(found: dict[str, Any], path: pathlib.Path) -> None:
@@ -199,7 +201,7 @@ set ylabel "microseconds (logarithmic)"
 DRAWINGS: list[tuple[str, Callable[[Any, pathlib.Path], None], str]] = [
     ("gets_by_batch", draw_batches, "gets-by-batch.svg"), ("gets_by_batch", draw_throughput, "throughput.svg"),
     ("latency_by_load", draw_latency, "latency-by-load.svg"), ("migration_timeline", draw_timeline, "migration-timeline.svg"),
-    ("move_timeline", draw_timeline, "move.svg"), ("cost_by_size", draw_costs, "cost-by-size.svg"), ("joins", draw_joins, "join.svg")]
+    ("move_timeline", draw_timeline, "move.svg"), ("cost_by_size", draw_costs, "cost-by-size.svg"), ("changes", draw_join, "join.svg")]
 
 
 def draw(result: dict[str, Any], folder: pathlib.Path) -> None:

@@ -36,14 +36,22 @@ class Server:
         self.log, self.argv, self.ready, self.stop_signal = log, list(argv), ready, stop_signal
         self.process: subprocess.Popen[bytes]
 
-    def __enter__(self) -> "Server":
-        with self.log.open("wb") as log:
+    def start(self) -> None:
+        """Starts the process, or starts it again after its end, and does not wait for it. The caller sees to __exit__()."""
+        with self.log.open("ab") as log:
             # An open pipe as standard input: testpmd ends when it reads the end of it.
             self.process = subprocess.Popen(self.argv, stdin=subprocess.PIPE, stdout=log, stderr=log)
+
+    def has_ended(self) -> bool:
+        return self.process.poll() is not None
+
+    def __enter__(self) -> "Server":
+        self.log.write_bytes(b"")
+        self.start()
         deadline = time.monotonic() + 60
         try:
             while not self.ready(text := self.log.read_text(errors="replace")):
-                if self.process.poll() is not None or time.monotonic() > deadline:
+                if self.has_ended() or time.monotonic() > deadline:
                     raise Failed(f"{self.argv[0]} does not start:\n{text}")
                 time.sleep(0.05)
         except BaseException:

@@ -25,6 +25,8 @@ CLIENTS = 16  # for each worker or primary
 KEYS_MAX, BYTES_MAX = 20_000, 24_000_000  # of each size
 DATA_NETWORK = "10.79.0.0/24"
 DATA_HOSTS = [f"10.79.0.{number}" for number in range(1, 7)]
+VALKEY_PRIMARY, VALKEY_REPLICA = "127.2.0.{}", "127.3.0.{}"  # The pairs are numbered from 1.
+CHANGE_POLL_S = 0.01  # Both operators of the part changes look so often whether a step is done.
 
 
 @dataclasses.dataclass
@@ -97,21 +99,32 @@ def delay(run: Run, round_trip_us: int) -> Iterator[None]:
             yield
 
 
-def wait_until_well(run: Run, files: pathlib.Path, hosts: Sequence[str]) -> None:
-    def is_well(host: str) -> bool:
-        return subprocess.run([run.build / "godwitctl", "--admin", f"{host}:{HTTPS_PORT}", "--ca-file", files / "ca.pem", "--token-file",
-                               files / "admin.secret", "cluster", "check", "--strict"], capture_output=True, check=False).returncode == 0
+def godwitctl(run: Run, files: pathlib.Path, host: str, *words: str) -> list[str]:
+    """Returns the command with which the operator addresses the node at 'host'."""
+    return [str(run.build / "godwitctl"), "--admin", f"{host}:{HTTPS_PORT}", "--ca-file", str(files / "ca.pem"),
+            "--token-file", str(files / "admin.secret"), *words]
 
-    wait_until("the cluster to be well", lambda: len(hosts) == 1 or all(map(is_well, hosts)), poll_s=0.2)
+
+def passes_strict_check(run: Run, files: pathlib.Path, host: str) -> bool:
+    return subprocess.run(godwitctl(run, files, host, "cluster", "check", "--strict"), capture_output=True, check=False).returncode == 0
+
+
+def wait_until_well(run: Run, files: pathlib.Path, hosts: Sequence[str]) -> None:
+    wait_until("the cluster to be well", lambda: len(hosts) == 1 or all(passes_strict_check(run, files, host) for host in hosts),
+               poll_s=0.2)
+
+
+def node_options(number: int, sizes: Mapping[str, object]) -> dict[str, object]:
+    """Returns the options of the node at HOSTS[number]."""
+    return {"data.port.kind": "socket", "data.address": f"{DATA_HOSTS[number]}/24",
+            "memcached.tls_listen": f"{HOSTS[number]}:{MEMCACHED_PORT}", **sizes}
 
 
 @contextlib.contextmanager
 def godwit(run: Run, count: int, sizes: Mapping[str, object], inside: Sequence[Sequence[str]] = ()) -> Iterator[System]:
     """Starts the store of `godwitctl init`, and waits until it has placed its partitions."""
     hosts = HOSTS[:count]
-    options: list[dict[str, object]]
-    options = [{"data.port.kind": "socket", "data.address": f"{data}/24", "memcached.tls_listen": f"{host}:{MEMCACHED_PORT}", **sizes}
-               for host, data in zip(hosts, DATA_HOSTS)]
+    options = [node_options(number, sizes) for number in range(count)]
     if count == 1:
         options[0] |= {"cluster.expect": 1, "cluster.join": f"{hosts[0]}:7800"}
     with run.folder() as files:
@@ -121,11 +134,10 @@ def godwit(run: Run, count: int, sizes: Mapping[str, object], inside: Sequence[S
             yield System(run.build, files, [node.server for node in members.nodes.values()], hosts * int(str(sizes.get("data.workers", 1))))
 
 
-def form(system: System, replicas: Sequence[str], owners: int) -> None:
+def form(system: System, replicas: Sequence[str]) -> None:
     ask, count = system.ask, len(system.hosts)
     for at, primary in enumerate(system.hosts):
-        if at < owners:
-            ask(primary, "cluster", "addslotsrange", SLOTS * at // owners, SLOTS * (at + 1) // owners - 1)
+        ask(primary, "cluster", "addslotsrange", SLOTS * at // count, SLOTS * (at + 1) // count - 1)
         ask(primary, "cluster", "meet", replicas[at], CLUSTER_PORT)
     for primary, other in itertools.combinations(system.hosts, 2):
         ask(primary, "cluster", "meet", other, CLUSTER_PORT)
@@ -140,23 +152,33 @@ def form(system: System, replicas: Sequence[str], owners: int) -> None:
                    lambda: {"cluster_state:ok", f"cluster_known_nodes:{2 * count}"} <= set(ask(host, "cluster", "info").split()))
 
 
+def valkey_server(files: pathlib.Path, host: str) -> Server:
+    """Prepares a server without starting it. Its options make a full sync as fast as Valkey allows."""
+    (disk := files / host).mkdir()
+    secret = (files / "app.secret").read_text()
+    more = (f"--bind {host} --bind-source-addr {host} --cluster-announce-ip {host} --cluster-enabled yes --tls-port {CLUSTER_PORT} "
+            f"--tls-cluster yes --tls-replication yes --tls-auth-clients no --cluster-allow-replica-migration no "
+            f"--repl-diskless-sync-delay 0 --repl-diskless-load swapdb --rdbcompression no --client-output-buffer-limit replica 0 0 0 "
+            f"--requirepass {secret} --masterauth {secret} --user app on >{secret} ~* +@all").split()
+    more += ["--tls-cert-file", f"{files}/ca.pem", "--tls-key-file", f"{files}/node.key", "--tls-ca-cert-file", f"{files}/ca.pem"]
+    server = redis(disk, (), "valkey-server", 0, more)
+    server.stop_signal = signal.SIGKILL
+    return server
+
+
 @contextlib.contextmanager
-def valkey(run: Run, count: int, without_slots: int = 0) -> Iterator[System]:
-    """Starts primaries with a replica each. As with Godwit, clients log in, and all connections are encrypted."""
-    hosts, replicas = ([f"127.{kind}.0.{at + 1}" for at in range(count)] for kind in (2, 3))
+def valkey(run: Run, count: int) -> Iterator[System]:
+    """Starts primaries with a replica each. As with Godwit, clients log in, and all connections are encrypted.
+
+    The servers are listed with the primaries first. The certificate also names one further pair, which may join.
+    """
+    hosts, replicas = ([address.format(number) for number in range(1, count + 2)] for address in (VALKEY_PRIMARY, VALKEY_REPLICA))
     with run.folder() as files, contextlib.ExitStack() as stack:
-        system = System(run.build, files, [], hosts)
         # Valkey's bus needs a certificate that is valid for clients too.
         output_of([*"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=valkey -addext".split(),
-                   "subjectAltName=IP:" + ",IP:".join(hosts), "-keyout", f"{files}/node.key", "-out", f"{files}/ca.pem"])
-        (files / "app.secret").write_text(secret := secrets.token_hex())
-        for host in hosts + replicas:
-            more = (f"--bind {host} --bind-source-addr {host} --cluster-announce-ip {host} --cluster-enabled yes --tls-port {CLUSTER_PORT} "
-                    f"--tls-cluster yes --tls-replication yes --tls-auth-clients no --repl-diskless-sync-delay 0 --requirepass {secret} "
-                    f"--cluster-allow-replica-migration no --masterauth {secret} --user app on >{secret} ~* +@all").split()
-            more += ["--tls-cert-file", f"{files}/ca.pem", "--tls-key-file", f"{files}/node.key", "--tls-ca-cert-file", f"{files}/ca.pem"]
-            server = redis(stack.enter_context(run.folder()), (), "valkey-server", 0, more)
-            server.stop_signal = signal.SIGKILL
-            system.servers.append(stack.enter_context(server))
-        form(system, replicas, count - without_slots)
+                   "subjectAltName=IP:" + ",IP:".join(hosts + replicas), "-keyout", f"{files}/node.key", "-out", f"{files}/ca.pem"])
+        (files / "app.secret").write_text(secrets.token_hex())
+        servers = [stack.enter_context(valkey_server(files, host)) for host in hosts[:count] + replicas[:count]]
+        system = System(run.build, files, servers, hosts[:count])
+        form(system, replicas[:count])
         yield system

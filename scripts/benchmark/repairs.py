@@ -41,12 +41,9 @@ def pin(pid: int, cpus: set[int]) -> None:
 
 
 def time_repair(system: System, watcher: Node) -> float:
-    def has_copies() -> bool:
-        return all({each["owner"], *each["backups"]} == {"a", "b"} for each in watcher.partitions())
-
     began = time.monotonic()
     system.servers[2].process.kill()
-    wait_until("all partitions to have two copies", has_copies, MOVE_S_MAX, ASK_S)
+    wait_until("all partitions to have two copies", lambda: watcher.sees_copies_on("ab"), MOVE_S_MAX, ASK_S)
     return time.monotonic() - began
 
 

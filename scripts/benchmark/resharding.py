@@ -34,6 +34,7 @@ class Peer:
         """With 'files', it uses TLS by their ca.pem, and logs in by their app.secret."""
         self.port = port
         connection = socket.create_connection((host, port), ANSWER_S_MAX)
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if files:
             connection = ssl.create_default_context(cafile=files / "ca.pem").wrap_socket(connection, server_hostname=host)
         with connection:
@@ -45,9 +46,12 @@ class Peer:
     def close(self) -> None:
         self.stream.close()
 
-    def ask(self, command: str) -> str:
+    def send(self, command: str) -> None:
         self.stream.write(command.encode() + b"\r\n")
         self.stream.flush()
+
+    def ask(self, command: str) -> str:
+        self.send(command)
         line = self.stream.readline().decode().strip()
         if not line or line[0] == "-":
             raise Failed(f"the server at port {self.port} answers '{command}' with '{line}'")

@@ -33,6 +33,7 @@ class Run:
         self.results = self.build / "bench" / "results.json"
         self.quick: bool = args.quick
         self.rounds: int = args.rounds or (2 if args.quick else 5)
+        self.rounds_given: int | None = args.rounds
         self.seconds: float = args.seconds or (1 if args.quick else 3)
         self.seconds_given: float | None = args.seconds
         self.rows: list[str] = args.rows
@@ -47,6 +48,8 @@ class Run:
         self.generator_options: str = args.generator
         self.repeats_max = 1 if args.quick else REPEATS_MAX
         self.keys: int = args.keys
+        self.items: int = args.items
+        self.value_size: int = args.value_size
         self.workers: list[int] = args.workers
         self.nodes: list[int] = args.nodes
         self.requests: re.Pattern[str] = args.requests

@@ -98,4 +98,14 @@ test_a_node_with_eight_workers_joins_under_load_and_no_request_fails() {
 	join_under_load --set data.workers=8 --set node.memory_max=4G
 }
 
+# The benchmark gets a build folder of its own, so that it replaces no measured results. It leaves Valkey out if that is not installed.
+test_the_benchmark_makes_all_changes_and_no_request_fails() {
+	use_defaults_of_users
+	build_target "${BUILD#"$TOP"/}/tests/bench/tcp_load"
+	mkdir "$WORK/build"
+	ln -s "$BUILD"/{godwitd,godwitctl,tests} "$WORK/build"
+	TMPDIR=$WORK "$TOP/scripts/bench" --build "$WORK/build" --only changes --items 3000 --rounds 1 >"$WORK/output" 2>&1 || fail "scripts/bench"
+	expect_equal "rows of the table" "$(grep -c '^| a ' "$WORK/output")" 4
+}
+
 run_tests
