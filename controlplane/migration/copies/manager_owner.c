@@ -49,6 +49,10 @@ static bool is_deposed(const struct replica_manager *manager, const struct repli
 	/* two backups have claimed one after the other, and would wait for each other */
 	if (replica_is(replica, MANAGER_PROMOTING) && own->epoch > replica->proposal.next.epoch)
 		return true;
+	/* The node has a new generation, so the table refuses each change of its former instance. */
+	if (replica_is(replica, MANAGER_PROMOTING) &&
+	    !node_instance_equals(&replica->entry.owner, &manager->self))
+		return true;
 	return replica_proposal_is(replica, PROPOSAL_LOST) ||
 	       (cluster_table_owner(cluster_owners(manager->options.cluster), replica->partition) !=
 			manager->self.id &&
