@@ -53,7 +53,8 @@ bool proxy_follow(struct proxy *proxy, struct proxy_lead lead, struct proxy_requ
 		kept_op = proxy_operation_of(request);
 		op = &kept_op;
 	}
-	if (!datagram->takes_followers ||
+	/* A request that was put back would be refused again behind a datagram that is under way. */
+	if (!datagram->takes_followers || (kept && datagram->is_sent) ||
 	    !keeps_order(proxy, lead, wire_opcode_rule(op->opcode)->is_write) ||
 	    !proxy_ask_behind(proxy, datagram, partition_of(proxy, lead.follower_hash), request,
 			      op))
