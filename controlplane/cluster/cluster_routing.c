@@ -57,8 +57,10 @@ void cluster_publish(struct cluster *cluster)
 	table = route_publish_make(&view);
 	cluster->are_routes_old =
 		!table || !cluster->options.host.set_routes(cluster->options.host.context, table);
-	if (!cluster->are_routes_old)
-		cluster_renew_lease(cluster);
+	if (cluster->are_routes_old)
+		return;
+	cluster_renew_lease(cluster);
+	cluster_note_news(cluster);
 }
 
 int cluster_publish_nothing(struct cluster *cluster)

@@ -24,9 +24,17 @@
 
 /* One turn runs at most this many of gossip's timers, so that other events are not starved. */
 #define TIMER_STEPS_MAX 64u
+/* News bring the next tick forward. A tick and what follows it look at every partition, so such
+ * ticks are a millisecond apart, and one more for so many partitions, and for so many members.
+ */
+#define PARTITIONS_PER_PAUSE_MS 256u
+#define MEMBERS_PER_PAUSE_MS 8u
 
 struct cluster_dispatch {
 	uint64_t tick_at_ms;
+	/* The last tick was at this time, and cluster_news_count() had this value before it. */
+	uint64_t ticked_ms;
+	uint64_t news_count;
 	/* act() sets these if the state that gossip has just received asks for an answer, and cluster_take_state() returns them. */
 	bool is_answer_wanted;
 	struct gossip_extent answer;
@@ -190,11 +198,33 @@ static void run_timers(struct cluster *cluster)
 	}
 }
 
+static bool has_unseen_news(const struct cluster *cluster)
+{
+	return cluster_news_count(cluster) != dispatch_of(cluster)->news_count;
+}
+
+static uint64_t find_tick_ms(const struct cluster *cluster)
+{
+	const struct cluster_dispatch *dispatch = dispatch_of(cluster);
+	const uint32_t pause_ms =
+		1 + cluster_config_of(cluster)->partition_count / PARTITIONS_PER_PAUSE_MS +
+		membership_live_count(cluster_members(cluster)) / MEMBERS_PER_PAUSE_MS;
+
+	return has_unseen_news(cluster)
+		       ? RTE_MIN(dispatch->tick_at_ms, dispatch->ticked_ms + pause_ms)
+		       : dispatch->tick_at_ms;
+}
+
 static void tick(struct cluster *cluster)
 {
-	dispatch_of(cluster)->tick_at_ms =
-		deadline_next_beat_ms(cluster_now(cluster), CLUSTER_TICK_MS);
+	struct cluster_dispatch *dispatch = dispatch_of(cluster);
+
+	dispatch->news_count = cluster_news_count(cluster);
+	dispatch->ticked_ms = cluster_now(cluster);
+	dispatch->tick_at_ms = deadline_next_beat_ms(dispatch->ticked_ms, CLUSTER_TICK_MS);
 	cluster_clock_tick(cluster);
+	if (cluster_config_of(cluster)->has_bus)
+		cluster_tick_clients(cluster);
 	if (cluster_is_in(cluster, CLUSTER_JOINING))
 		cluster_tick_joining(cluster);
 	else if (cluster_is_leaving(cluster) || cluster_intent(cluster)->is_stopping)
@@ -210,16 +240,23 @@ static void tick(struct cluster *cluster)
 		recovery_tick_ownerless(cluster);
 		cluster_tick_lost(cluster);
 	}
+	cluster_answer_waiters(cluster);
 	cluster_tick_fence(cluster);
+	dispatch->tick_at_ms = RTE_MIN(dispatch->tick_at_ms, cluster_leaving_due_ms(cluster));
 }
 
-void cluster_turn(struct cluster *cluster)
+bool cluster_turn(struct cluster *cluster)
 {
+	bool follows_news = false;
+
 	run_timers(cluster);
 	run_table(cluster);
-	if (cluster_now(cluster) >= dispatch_of(cluster)->tick_at_ms)
+	if (cluster_now(cluster) >= find_tick_ms(cluster)) {
+		follows_news = has_unseen_news(cluster);
 		tick(cluster);
+	}
 	cluster_settle(cluster);
+	return follows_news;
 }
 
 uint64_t cluster_due_ms(const struct cluster *cluster)
@@ -227,8 +264,7 @@ uint64_t cluster_due_ms(const struct cluster *cluster)
 	uint64_t deadline_ms = gossip_deadline_ms(cluster_gossip(cluster));
 
 	deadline_ms = RTE_MIN(deadline_ms, table_driver_due_ms(cluster));
-	return deadline_ms < dispatch_of(cluster)->tick_at_ms ? deadline_ms
-							      : dispatch_of(cluster)->tick_at_ms;
+	return RTE_MIN(deadline_ms, find_tick_ms(cluster));
 }
 
 /* ---- the bus and the disk ---- */
@@ -289,6 +325,8 @@ void cluster_exchanged(struct cluster *cluster, const struct node_address *to,
 				 (struct node_instance){ close->peer.id, close->peer.generation });
 	if (!close && purpose->kind == CLUSTER_EXCHANGE_FIRST_TABLE)
 		first_table_note_answer(cluster, purpose->round);
+	if (!close && purpose->kind == CLUSTER_EXCHANGE_GOODBYE)
+		cluster_note_goodbye_heard(cluster);
 	cluster_note_seed_call(cluster, to, close);
 	if (close && close->kind == BUS_CLOSE_REFUSED)
 		heed_refusal(cluster, to, close);

@@ -18,8 +18,11 @@ void cluster_destroy(struct cluster *cluster);
 
 /* Runs gossip's timers, the table and the periodic tick, as far as they are due. The work of one call is limited, so that other
  * events are not starved. If work is left, cluster_due_ms() asks for the next call at once.
+ *
+ * Returns true if the table, a member or this node's partitions have changed. The host then runs
+ * the rebalance driver and the snapshot scheduler, so that they need not wait for their timers.
  */
-void cluster_turn(struct cluster *cluster);
+bool cluster_turn(struct cluster *cluster);
 
 /* Returns the time by which cluster_turn() must be called. That is at most CLUSTER_TICK_MS from now. */
 uint64_t cluster_due_ms(const struct cluster *cluster);

@@ -107,6 +107,12 @@ extern const struct module module_migrator, module_balancer, module_steering, mo
 extern const struct module module_stand_in, module_watch, module_inspection, module_admin,
 	module_items, module_secrets_reload, module_connections;
 
+/* Runs the rebalance driver of 'daemon'. Its timer calls this, and so do news and the end of a move. */
+void daemon_rebalance(void *daemon);
+
+/* Tells the log and the service manager, once, when this node has settled in its cluster. */
+void daemon_tell_settled(struct daemon *daemon);
+
 /* Logs each port that needs no login. */
 void daemon_log_open_ports(const struct daemon *daemon);
 

@@ -28,8 +28,9 @@ static void tell_manager(const struct daemon *daemon)
 }
 
 /* READY=1 and the line "ready" cannot wait for this, because who starts a cluster waits for them before starting the next node. */
-static void tell_settled(struct daemon *daemon)
+void daemon_tell_settled(struct daemon *daemon)
 {
+	node_probes_look(&daemon->probes);
 	if (!daemon->probes.was_ready || daemon->has_told_settled || daemon->is_stopping ||
 	    !cluster_config_of(daemon->cluster)->has_bus)
 		return;
@@ -111,8 +112,7 @@ static void sample(void *context)
 
 	watch_daemon_sample(&daemon->watches, rebalancer && rebalance_driver_lacks_room(rebalancer),
 			    find_traits(daemon));
-	node_probes_look(&daemon->probes);
-	tell_settled(daemon);
+	daemon_tell_settled(daemon);
 	migration_routes_look(&daemon->steering);
 	request_log_look(daemon->inspection.log);
 	front_daemon_look(daemon->front);
@@ -148,7 +148,11 @@ static int start_watch(struct daemon *daemon, char *error)
 	if (control_loop_every(daemon->loop, SAMPLE_INTERVAL_MS, sample, daemon) != 0)
 		return -1;
 	announce_login(daemon);
-	return watch_daemon_init(&daemon->watches, &options);
+	if (watch_daemon_init(&daemon->watches, &options) != 0)
+		return -1;
+	/* The plan that follows this node's join must know its room. */
+	health_announce_room(daemon->cluster, daemon->dataplane);
+	return 0;
 }
 
 static void stop_watch(struct daemon *daemon)

@@ -4,8 +4,7 @@
 
 #include "controlplane/daemon/modules.h"
 
-/* Also as soon as a move has ended: the next one does not wait for a tick. */
-static void rebalance(void *context)
+void daemon_rebalance(void *context)
 {
 	struct daemon *daemon = context;
 	struct partition_set claimed;
@@ -24,7 +23,7 @@ static int start_migrator(struct daemon *daemon, char *error)
 		.dataplane = daemon->dataplane,
 		.world = &daemon->process->world,
 		.log = daemon->log,
-		.ended = rebalance,
+		.ended = daemon_rebalance,
 		.context = daemon,
 	};
 
@@ -97,7 +96,6 @@ static int start_steering(struct daemon *daemon, char *error)
 		.log = daemon->log,
 		.cluster = daemon->cluster,
 		.migrator = migrator_daemon_migrator(daemon->migrations),
-		.parallel_max = daemon->options->migration_jobs,
 		.seed = world_random_u64(&daemon->process->world),
 	};
 
@@ -117,7 +115,8 @@ static int start_steering(struct daemon *daemon, char *error)
 	if (admin_relay_create(&steering->relay, &relay) != 0)
 		return -1;
 	if (rebalance_driver_create(&steering->rebalancer, &driver) == 0 &&
-	    control_loop_every(daemon->loop, REBALANCE_DRIVER_TICK_MS, rebalance, daemon) == 0)
+	    control_loop_every(daemon->loop, REBALANCE_DRIVER_TICK_MS, daemon_rebalance, daemon) ==
+		    0)
 		return 0;
 	rebalance_driver_destroy(steering->rebalancer);
 	admin_relay_destroy(steering->relay);

@@ -13,6 +13,8 @@
 #include "controlplane/daemon/modules.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/util/process_usage.h"
+#include "dataplane/core/core_counters.h"
+#include "dataplane/resp/resp_node.h"
 #include "storage/base/version.h"
 
 static int start_loop(struct daemon *daemon, char *error)
@@ -195,6 +197,29 @@ static void end_by_cluster(void *context, enum cluster_end why)
 	control_loop_end(daemon->loop);
 }
 
+static uint64_t count_requests(void *context)
+{
+	const struct daemon *daemon = context;
+	uint64_t resp[FRONT_SUM_COUNT];
+	struct core_counters counters;
+
+	dataplane_counters(daemon->dataplane, &counters);
+	front_daemon_resp_counters(daemon->front, resp);
+	return core_counters_asked(&counters) + resp[RESP_COUNT_REDIRECTIONS];
+}
+
+/* The loop also runs while modules start and stop. */
+static void follow_news(void *context)
+{
+	struct daemon *daemon = context;
+
+	if (!daemon->has_all_modules)
+		return;
+	daemon_rebalance(daemon);
+	snapshot_daemon_tick(daemon->snapshots);
+	daemon_tell_settled(daemon);
+}
+
 /* Before the workers run: a member of a cluster owns nothing until it has joined. */
 static int start_cluster(struct daemon *daemon, char *error)
 {
@@ -211,6 +236,8 @@ static int start_cluster(struct daemon *daemon, char *error)
 		.set_routes = set_routes,
 		.serve_until = serve_until,
 		.dataplane = daemon->dataplane,
+		.count_requests = count_requests,
+		.follow_news = follow_news,
 		.end = end_by_cluster,
 		.context = daemon
 	};

@@ -7,8 +7,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/param.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/daemon/kept_daemon.h"
@@ -39,10 +41,10 @@ struct snapshot_daemon {
 	struct snapshot_restore *restore;
 	struct snapshot_scheduler *scheduler;
 	struct cluster *cluster;
-	struct event *timer; /* of a node by itself, between the beats */
-	uint64_t asked_ms;   /* for more time, */
-	uint64_t progress;   /* at so many items or bytes */
-	uint64_t told_ms;    /* the log, of the load */
+	struct event *job_end; /* This watches an eventfd, which it owns. */
+	uint64_t asked_ms;     /* for more time, */
+	uint64_t progress;     /* at so many items or bytes */
+	uint64_t told_ms;      /* the log, of the load */
 };
 
 static uint64_t now_of(const struct snapshot_daemon *daemon)
@@ -195,9 +197,13 @@ void snapshot_daemon_destroy(struct snapshot_daemon *daemon)
 {
 	if (!daemon)
 		return;
-	if (daemon->timer)
-		event_free(daemon->timer);
 	snapshot_restore_destroy(daemon->restore);
+	if (daemon->job_end) {
+		const int fd = event_get_fd(daemon->job_end);
+
+		event_free(daemon->job_end);
+		close(fd);
+	}
 	snapshot_found_close(&daemon->found);
 	snapshot_file_close(daemon->file);
 	free(daemon);
@@ -311,36 +317,41 @@ static void remove_kept(void *context)
 	daemon->kept_beside[0] = '\0';
 }
 
-static void tick(void *context)
+void snapshot_daemon_tick(void *context)
 {
 	struct snapshot_daemon *daemon = context;
 
-	if (!daemon->scheduler)
+	if (!snapshot_daemon_scheduler(daemon))
 		return;
 	report_left_out(daemon);
 	snapshot_scheduler_tick(daemon->scheduler);
 	tell_health(daemon);
-	if (daemon->timer && snapshot_scheduler_is_working(daemon->scheduler))
-		event_add(daemon->timer, &(struct timeval){ 0, SNAPSHOT_SCHEDULER_TICK_MS * 1000 });
 }
 
-static void on_timer(evutil_socket_t fd, short events, void *context)
+static void on_job_end(evutil_socket_t fd, short, void *context)
 {
-	(void)fd;
-	(void)events;
-	tick(context);
+	eventfd_read(fd, &(eventfd_t){ 0 });
+	snapshot_daemon_tick(context);
 }
 
-/* The partitions of a node by itself stay, so only its saves need every tick. */
+/* Returns the descriptor by which the scheduler's threads tell their end, or -1. */
+static int watch_jobs(struct snapshot_daemon *daemon)
+{
+	const int fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+
+	daemon->job_end = event_new(control_loop_base(daemon->options.loop), fd,
+				    EV_READ | EV_PERSIST, on_job_end, daemon);
+	return fd >= 0 && daemon->job_end && event_add(daemon->job_end, NULL) == 0 ? fd : -1;
+}
+
+/* The partitions of a node by itself stay, so it needs fewer ticks. */
 static int start_ticks(struct snapshot_daemon *daemon)
 {
-	struct control_loop *loop = daemon->options.loop;
-
-	if (cluster_config_of(daemon->cluster)->has_bus)
-		return control_loop_every(loop, SNAPSHOT_SCHEDULER_TICK_MS, tick, daemon);
-	daemon->timer = evtimer_new(control_loop_base(loop), on_timer, daemon);
-	return daemon->timer ? control_loop_every(loop, CONTROL_LOOP_BEAT_MS, tick, daemon)
-			     : -ENOMEM;
+	return control_loop_every(daemon->options.loop,
+				  cluster_config_of(daemon->cluster)->has_bus
+					  ? SNAPSHOT_SCHEDULER_TICK_MS
+					  : CONTROL_LOOP_BEAT_MS,
+				  snapshot_daemon_tick, daemon);
 }
 
 static int start_scheduler(struct snapshot_daemon *daemon, struct dataplane *dataplane,
@@ -365,12 +376,15 @@ static int start_scheduler(struct snapshot_daemon *daemon, struct dataplane *dat
 		.log = daemon->options.log,
 		.interval_ms = daemon->options.options->storage_snapshot_interval_ms,
 		.prelude = { remove_kept, daemon },
+		.job_end_fd = watch_jobs(daemon),
 	};
 	int result;
 
 	daemon->cluster = cluster;
 	daemon->restore = options.restore;
-	daemon->scheduler = options.restore ? snapshot_scheduler_create(&options) : NULL;
+	daemon->scheduler = options.restore && options.job_end_fd >= 0
+				    ? snapshot_scheduler_create(&options)
+				    : NULL;
 	if (!daemon->scheduler)
 		return -1;
 	result = snapshot_scheduler_expire_file(daemon->scheduler);
@@ -383,7 +397,7 @@ static int start_scheduler(struct snapshot_daemon *daemon, struct dataplane *dat
 		return -1;
 	}
 	while (!cluster_config_of(cluster)->has_bus && !snapshot_restore_is_done(daemon->restore)) {
-		tick(daemon);
+		snapshot_daemon_tick(daemon);
 		pause_shortly();
 	}
 	return start_ticks(daemon) == 0 ? 0 : -1;

@@ -50,6 +50,8 @@ bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves);
 
 /* From start to stop; else NULL. */
 struct snapshot_scheduler *snapshot_daemon_scheduler(const struct snapshot_daemon *daemon);
+/* Lets the scheduler of 'daemon' take its next step. Accepts NULL. */
+void snapshot_daemon_tick(void *daemon);
 /* Whether the last save has failed, or its file is changed or gone. */
 bool snapshot_daemon_is_failing(const struct snapshot_daemon *daemon);
 

@@ -281,7 +281,7 @@ static void look_at_refusals(struct health_watch *watch, const struct health_sou
 /* Tells placement/ the partitions' sizes, and puts this node's capacity and its use into 'health'. Each change of the record is
  * gossiped to all members, so the previous figures are repeated while the new ones are close to them.
  */
-static void look_at_room(struct health_watch *watch, const struct health_source *source,
+static void look_at_room(struct room *announced, const struct health_source *source,
 			 struct node_health *health)
 {
 	struct room room;
@@ -293,10 +293,19 @@ static void look_at_room(struct health_watch *watch, const struct health_source 
 	if (room.evicts)
 		return;
 	room.loose_bytes = 0;
-	if (!room_is_close(&watch->room, &room))
-		watch->room = room;
-	health->room = watch->room;
+	if (!room_is_close(announced, &room))
+		*announced = room;
+	health->room = *announced;
 	placement_collect_unnamed(source->cluster, health);
+}
+
+void health_announce_room(struct cluster *cluster, struct dataplane *dataplane)
+{
+	const struct health_source source = { .cluster = cluster, .dataplane = dataplane };
+	struct node_health health = cluster_self(cluster)->health;
+
+	look_at_room(&(struct room){ 0 }, &source, &health);
+	recovery_announce_health(cluster, &health);
 }
 
 static void look_at_counters(struct health_watch *watch, const struct health_source *source,
@@ -425,7 +434,7 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 	look_at_peers(watch, source, &health);
 	look_at_streams(watch, source, &health);
 	look_at_counters(watch, source, &health);
-	look_at_room(watch, source, &health);
+	look_at_room(&watch->room, source, &health);
 	look_at_port(watch, source, &health);
 	outcome_watch_look(&watch->outcomes, source->cluster, source->dataplane, watch->port_missed,
 			   source->refused_clients, &health);

@@ -120,4 +120,7 @@ struct health_source {
  */
 void health_watch_look(struct health_watch *watch, const struct health_source *source);
 
+/* Announces only the room of this node. It is called once, before the node joins. */
+void health_announce_room(struct cluster *cluster, struct dataplane *dataplane);
+
 #endif

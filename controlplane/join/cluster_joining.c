@@ -144,12 +144,29 @@ static void follow_verdict(struct cluster *cluster, enum join_verdict verdict)
 
 /* ---- asking the seeds ---- */
 
+/* Asks all seeds at once, without waiting for their turns. 'cause' is a node in the form of
+ * bus_peer_bits(). Each causes one roll call, or two nodes would keep calling each other.
+ */
+static void hurry_roll_call(struct cluster *cluster, uint64_t cause)
+{
+	struct join *join = join_of(cluster);
+
+	if ((join->roll_causes & cause) == cause)
+		return;
+	join->roll_causes |= cause;
+	join->policy.wants_roll = true;
+	join->seed_at_ms = 0;
+	cluster_note_news(cluster);
+}
+
 /* Acts on a finished roll call, unless its last answer has already made the node stop joining. */
 static void end_roll_call(struct cluster *cluster)
 {
 	if (cluster_is_in(cluster, CLUSTER_JOINING))
 		follow_verdict(cluster, join_policy_end_roll(&join_of(cluster)->policy,
 							     cluster_now(cluster)));
+	if (join_of(cluster)->policy.wants_roll)
+		cluster_note_news(cluster);
 }
 
 void cluster_join_failed(struct cluster *cluster, const struct node_address *to,
@@ -171,6 +188,7 @@ void cluster_join_failed(struct cluster *cluster, const struct node_address *to,
 	} else if (cluster_is_in(cluster, CLUSTER_JOINING) && join->policy.reason[0] != '\0') {
 		log_info(cluster_log(cluster), "cluster", "not joined yet:", "%s",
 			 join->policy.reason);
+		hurry_roll_call(cluster, bus_peer_bits(cluster_self_id(cluster)));
 	}
 }
 
@@ -228,6 +246,9 @@ static void start_joining(struct cluster *cluster, bool may_found, bool is_asked
 					      : join_policy_alone_ms(config->probe_ms),
 			 cluster_now(cluster));
 	join->policy.remembers = join->remembered != 0;
+	join->policy.remembered = join->remembered;
+	join->policy.remembered_count = join->remembered_count;
+	join->roll_causes = 0;
 	join->policy.brings_items = cluster_brings_items(cluster);
 	join->policy.fence_ms = config->fence_ms;
 	join->policy.expected = may_found ? config->expected : 0;
@@ -281,6 +302,8 @@ void cluster_answer_roll_call(struct cluster *cluster, const struct bus_peer *pe
 	struct join *join = join_of(cluster);
 
 	join->policy.is_listed = true;
+	if (cluster_is_in(cluster, CLUSTER_JOINING) && join->policy.remembers)
+		hurry_roll_call(cluster, bus_peer_bits(peer->id));
 	if (!cluster_is_in(cluster, CLUSTER_JOINING) || join->policy.expected == 0 ||
 	    !join_policy_defers_to(&join->policy, peer))
 		return;
@@ -411,10 +434,11 @@ void cluster_end_clone(struct cluster *cluster)
 
 /* ---- the start of the process ---- */
 
-/* Returns the other members that 'state' names, in the form of bus_peer.remembered. Those that had
- * left for good do not count.
+/* Returns the other members that 'state' names, in the form of bus_peer.remembered, and adds
+ * them to '*count'. Those that had left for good do not count.
  */
-static uint64_t recall_members(const struct cluster *cluster, const struct gossip_state *state)
+static uint64_t recall_members(const struct cluster *cluster, const struct gossip_state *state,
+			       uint32_t *count)
 {
 	uint64_t bits = 0;
 	struct node node;
@@ -424,8 +448,10 @@ static uint64_t recall_members(const struct cluster *cluster, const struct gossi
 
 		if (node_record_decode(&node, record->bytes, record->size) == 0 &&
 		    node.id != cluster_self_id(cluster) &&
-		    (node.state != NODE_LEFT || node.is_returning))
+		    (node.state != NODE_LEFT || node.is_returning)) {
 			bits |= bus_peer_bits(node.id);
+			++*count;
+		}
 	}
 	/* A node that was the only member must also show that it remembers a cluster. Otherwise a
 	 * new node that starts together with it might create another one.
@@ -453,7 +479,7 @@ static void recall_cluster(struct cluster *cluster)
 	count = config->snapshot ? config->partition_count : state.partition_count;
 	if (count == config->partition_count || cluster_may_take_partitions(cluster, count)) {
 		join->remembered_partitions = count;
-		join->remembered = recall_members(cluster, &state);
+		join->remembered = recall_members(cluster, &state, &join->remembered_count);
 		cluster_step(cluster, &(struct gossip_event){ .kind = GOSSIP_REMEMBER,
 							      .bytes = last->latest,
 							      .size = last->latest_size });

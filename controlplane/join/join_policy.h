@@ -47,6 +47,9 @@ struct join_policy {
 	uint64_t self_id;
 	bool may_found;
 	bool remembers; /* a cluster, which it continues instead of founding one: it waits for nobody */
+	uint64_t
+		remembered; /* These are that cluster's members, in the form of bus_peer.remembered. */
+	uint32_t remembered_count;
 	bool brings_items; /* see struct bus_peer */
 	/* cluster.expect; 0: it creates a cluster when the time is over, if it may. */
 	uint32_t expected;
@@ -54,7 +57,7 @@ struct join_policy {
 	struct roll_call roll;
 	uint64_t rolled_ms;    /* when a roll call ended last; 0: none has */
 	bool may_create;       /* the operator may, by that roll call */
-	bool wants_roll;       /* the operator wants to create a cluster */
+	bool wants_roll;       /* A roll call is to begin as soon as the last one is over. */
 	bool has_met_outsider; /* a node that is in no cluster either */
 	bool has_met_cluster;  /* a sign of one, or a node that remembers one */
 	uint32_t seed_count;
@@ -106,7 +109,7 @@ bool join_policy_begin_roll(struct join_policy *policy, bool lacks_seeds);
  */
 bool join_policy_count(struct join_policy *policy, uint32_t number, const struct bus_close *close);
 
-/* Whether the roll call that has just ended lets the node create a cluster. */
+/* Whether the roll call that has just ended lets the node create a cluster, or continue its own. */
 enum join_verdict join_policy_end_roll(struct join_policy *policy, uint64_t now_ms);
 
 /* Whether the operator may create a cluster at this node: when all its seeds have just said that they are in none either.

@@ -5,6 +5,7 @@
 
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
+#include "controlplane/join/client_watch.h"
 #include "controlplane/join/cluster_door.h"
 #include "controlplane/join/join_policy.h"
 #include "controlplane/join/stop_progress.h"
@@ -21,7 +22,14 @@ struct cluster_leaving {
 	uint64_t vote_until_ms;
 	/* The node has had nothing left to hand over since this time. It is 0 until then. */
 	uint64_t drained_ms;
+	/* The clients count as gone at this time, unless they send more requests. */
+	uint64_t quiet_at_ms;
 	uint64_t goodbye_until_ms;
+	bool is_goodbye_heard;
+	/* An operator who was told that the node is leaving asks again by this time. If the process
+	 * ended before, that operator could not tell its leave from a crash.
+	 */
+	uint64_t watcher_due_ms;
 	bool has_items; /* These two are as they were when the node was told to stop. */
 	bool saw_majority;
 	uint64_t told_ms;    /* The process was told to stop at this time. */
@@ -102,6 +110,7 @@ struct join {
 	uint32_t remembered_partitions;
 	/* These are the other members that its files name, in the form of bus_peer.remembered. */
 	uint64_t remembered;
+	uint32_t remembered_count;
 	bool is_resumed; /* This node continues the cluster of its files, and has not served yet. */
 	bool has_yielded;            /* See CLUSTER_END_YIELDS. */
 	uint64_t gathering_until_ms; /* See cluster_is_gathering(). */
@@ -114,6 +123,7 @@ struct join {
 	bool has_seed_answered;
 	uint32_t seed_next; /* This seed is called next, at 'seed_at_ms'. */
 	uint64_t seed_at_ms;
+	uint64_t roll_causes; /* See hurry_roll_call(). */
 	struct seed_watch seed_watch;
 	uint32_t partitions_found; /* See greeting.h. */
 
@@ -126,6 +136,7 @@ struct join {
 	struct first_table first_table;
 	struct old_state old_state;
 	struct cluster_leaving leaving;
+	struct client_watch clients;
 	bool is_claiming; /* See cluster_set_claiming(). */
 	struct cluster_orders orders;
 	/* A member's state has shown that this process runs on a retired host: see retirement.h. */

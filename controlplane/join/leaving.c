@@ -8,6 +8,7 @@
 #include <rte_common.h>
 
 #include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/cluster/resize.h"
 #include "controlplane/join/join_state.h"
@@ -19,7 +20,8 @@
 
 /* Members accept no requests from a node that has left, so its clients must go elsewhere first. For
  * FOLLOW_MS after the hand-over, clients learn the new owners from the answers. For TURN_AWAY_MS
- * more, the node turns the remaining clients away, so that they look for another node.
+ * more, the node turns the remaining clients away, so that they look for another node. Both steps
+ * end as soon as the clients have gone: see client_watch.h.
  */
 #define FOLLOW_MS 200u
 #define TURN_AWAY_MS 300u
@@ -27,7 +29,9 @@
  * may take RESP_REDIRECT_AFTER_MS to begin, and redis-py reads the map again only after ten of them.
  */
 #define FOLLOW_REDIRECTIONS_MS 5000u
-/* A node that has left ends when gossip has spread that news and its file of votes has it, or after this time. */
+/* A node that has left ends when a member has confirmed that news or gossip has spread it, and its
+ * file of votes has it. It waits for so long at most.
+ */
 #define GOODBYE_MS 3000u
 /* A stopping node that cannot hand anything more over waits at most this long to give up its vote.
  */
@@ -87,17 +91,18 @@ static bool may_become_taker(const struct cluster *cluster, const struct member 
 	       !cluster_config_of(cluster)->has_snapshots;
 }
 
-/* Whether any other member with a weight passes the test. */
-static bool has_member(const struct cluster *cluster,
-		       bool (*test)(const struct cluster *cluster, const struct member *member))
+/* Returns another member with a weight that passes the test, or NULL. */
+static const struct member *find_member(const struct cluster *cluster,
+					bool (*test)(const struct cluster *cluster,
+						     const struct member *member))
 {
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
 
 		if (member && member->node.weight > 0 && test(cluster, member))
-			return true;
+			return member;
 	}
-	return false;
+	return NULL;
 }
 
 /* A node that cannot hand over does not know whether the other copies still exist. So each of its copies may be the last one. */
@@ -122,24 +127,46 @@ static uint64_t follow_ms_of(const struct cluster *cluster)
 	return ms;
 }
 
-/* Sends the clients away in the two steps that FOLLOW_MS describes. Returns true when they have had
- * the time to go, or if there is no member to go to.
+void cluster_tick_clients(struct cluster *cluster)
+{
+	struct join *join = join_of(cluster);
+	struct request_sample now = { .at_ms = cluster_now(cluster) };
+
+	if (!cluster_is_leaving(cluster) && !client_watch_is_due(&join->clients, now.at_ms))
+		return;
+	now.count = cluster_count_requests(cluster);
+	if (cluster_is_leaving(cluster))
+		join->leaving.quiet_at_ms = client_watch_leave(&join->clients, now);
+	else
+		client_watch_stay(&join->clients, now);
+}
+
+uint64_t cluster_leaving_due_ms(const struct cluster *cluster)
+{
+	const uint64_t quiet_at_ms = join_of(cluster)->leaving.quiet_at_ms;
+
+	return quiet_at_ms > cluster_now(cluster) ? quiet_at_ms : UINT64_MAX;
+}
+
+/* Sends the clients away in the two steps that FOLLOW_MS describes. Returns true when they have gone
+ * or have had the time to go, or if there is no member to go to.
  */
 static bool have_clients_gone(struct cluster *cluster)
 {
 	struct cluster_leaving *leaving = &join_of(cluster)->leaving;
 	uint64_t now_ms = cluster_now(cluster);
+	const bool is_quiet = now_ms >= leaving->quiet_at_ms;
 	uint64_t follow_ms;
 
 	if (leaving->drained_ms == 0)
 		leaving->drained_ms = now_ms;
-	follow_ms = follow_ms_of(cluster);
+	follow_ms = is_quiet ? 0 : follow_ms_of(cluster);
 	if (!cluster_intent(cluster)->turns_away && now_ms - leaving->drained_ms >= follow_ms) {
 		cluster_change_intent(cluster)->turns_away = true;
 		cluster_outdate_routes(cluster);
 	}
-	return now_ms - leaving->drained_ms >= follow_ms + TURN_AWAY_MS ||
-	       !has_member(cluster, is_taker);
+	return is_quiet || now_ms - leaving->drained_ms >= follow_ms + TURN_AWAY_MS ||
+	       !find_member(cluster, is_taker);
 }
 
 /* Decides whether a node that is about to end gives up its vote.
@@ -155,9 +182,6 @@ static bool have_clients_gone(struct cluster *cluster)
  *
  * Thread safety: none; the control thread calls these.
  */
-
-/* Nodes that are stopped together hear that of each other within this time. Otherwise each might rely on the other's vote. */
-#define NEWS_MS 100u
 
 /* Returns the row of a living member that neither stops nor leaves, and is allowed to vote. Returns NULL for any other node. */
 static const struct table_member *find_willing(const struct cluster *cluster,
@@ -223,7 +247,7 @@ static bool cluster_settle_vote(struct cluster *cluster)
 	if (cluster_intent(cluster)->gives_up_vote)
 		return !table_node_is_needed(cluster_table_node(cluster));
 	if (returns_as_voter(cluster) && does_majority_stay(cluster))
-		return cluster_now(cluster) - leaving->told_ms >= NEWS_MS;
+		return cluster_now(cluster) - leaving->told_ms >= CLUSTER_STOP_NEWS_MS;
 	cluster_change_intent(cluster)->gives_up_vote = true;
 	cluster_hurry_table(cluster);
 	return !table_node_is_needed(cluster_table_node(cluster));
@@ -243,6 +267,34 @@ static bool awaits_saves(const struct cluster *cluster)
 	       recovery_find_unsaved(cluster) != NULL;
 }
 
+/* Tells every member that this node has left. Datagrams may be lost, so one member also gets the
+ * news over a connection, and passes it on.
+ */
+static void begin_goodbye(struct cluster *cluster)
+{
+	const struct member *taker = find_member(cluster, is_taker);
+
+	join_of(cluster)->leaving.goodbye_until_ms = cluster_now(cluster) + GOODBYE_MS;
+	announce_state(cluster, NODE_LEFT, cluster_self(cluster)->is_returning);
+	cluster_say_goodbye(cluster);
+	if (taker)
+		cluster_exchange(
+			cluster, &taker->node.control, GOSSIP_SCOPE_ALL,
+			(struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOODBYE });
+	cluster_hurry_table(cluster);
+}
+
+void cluster_note_goodbye_heard(struct cluster *cluster)
+{
+	join_of(cluster)->leaving.is_goodbye_heard = true;
+	cluster_note_news(cluster);
+}
+
+bool cluster_is_goodbye_heard(const struct cluster *cluster)
+{
+	return join_of(cluster)->leaving.is_goodbye_heard;
+}
+
 static void try_to_leave(struct cluster *cluster)
 {
 	bool is_vote_settled, may_end;
@@ -258,9 +310,11 @@ static void try_to_leave(struct cluster *cluster)
 	/* The leave cannot be cancelled any more, and nobody needs this node. The host is retired
 	 * before the table drops the order, so after a crash at any moment one of the two holds.
 	 */
-	if (!cluster_self(cluster)->is_returning &&
-	    (may_end || (is_vote_settled && cluster_intent(cluster)->turns_away)))
+	if (!cluster_self(cluster)->is_returning && !cluster_intent(cluster)->is_retired &&
+	    (may_end || (is_vote_settled && cluster_intent(cluster)->turns_away))) {
 		cluster_retire(cluster);
+		cluster_hurry_table(cluster);
+	}
 	if (!may_end)
 		return;
 	/* The table must know that the order is carried out, or the node would leave again at its next start. */
@@ -269,15 +323,18 @@ static void try_to_leave(struct cluster *cluster)
 	cluster_move(cluster, CLUSTER_LEFT);
 	log_info(cluster_log(cluster), "cluster", "left the cluster", "name=%s",
 		 cluster_config_of(cluster)->name);
-	join_of(cluster)->leaving.goodbye_until_ms = cluster_now(cluster) + GOODBYE_MS;
-	announce_state(cluster, NODE_LEFT, cluster_self(cluster)->is_returning);
+	begin_goodbye(cluster);
 }
 
 static void wait_for_goodbye(struct cluster *cluster)
 {
-	if ((gossip_pending(cluster_gossip(cluster)) == 0 &&
-	     !cluster_has_unsaved_members(cluster)) ||
-	    cluster_now(cluster) >= join_of(cluster)->leaving.goodbye_until_ms)
+	const struct cluster_leaving *leaving = &join_of(cluster)->leaving;
+	const bool is_told =
+		leaving->is_goodbye_heard || gossip_pending(cluster_gossip(cluster)) == 0;
+
+	if ((is_told && !cluster_has_unsaved_members(cluster) &&
+	     cluster_now(cluster) >= leaving->watcher_due_ms) ||
+	    cluster_now(cluster) >= leaving->goodbye_until_ms)
 		cluster_end_process(cluster, CLUSTER_END_LEFT);
 }
 
@@ -288,7 +345,7 @@ static const char *find_obstacle(const struct cluster *cluster)
 {
 	if (!cluster_has_lease(cluster))
 		return "this node sees no majority of the voters";
-	if (owned_count(cluster) > 0 && !has_member(cluster, is_taker))
+	if (owned_count(cluster) > 0 && !find_member(cluster, is_taker))
 		return "no other member can take them";
 	return NULL;
 }
@@ -313,7 +370,7 @@ static const char *find_reason_to_end(const struct cluster *cluster)
 		return NULL;
 	if (join_of(cluster)->leaving.is_vain)
 		return "the hand-over makes no progress";
-	if (may_have_last_copies(cluster) && has_member(cluster, may_become_taker))
+	if (may_have_last_copies(cluster) && find_member(cluster, may_become_taker))
 		return NULL;
 	return find_obstacle(cluster);
 }
@@ -381,7 +438,7 @@ static bool is_leaving_too(const struct cluster *cluster __rte_unused, const str
 static bool must_tell_others(const struct cluster *cluster)
 {
 	return cluster_now(cluster) < join_of(cluster)->leaving.goodbye_until_ms &&
-	       has_member(cluster, is_leaving_too);
+	       find_member(cluster, is_leaving_too);
 }
 
 /* Takes the next step of a stop. It announces that the node is leaving, and ends the process if the
@@ -497,7 +554,7 @@ bool cluster_has_lost_last_duty(const struct cluster *cluster)
 
 bool cluster_is_goodbye_urgent(const struct cluster *cluster)
 {
-	return cluster_intent(cluster)->is_stopping && has_member(cluster, is_taker);
+	return cluster_intent(cluster)->is_stopping && find_member(cluster, is_taker);
 }
 
 void cluster_say_goodbye(struct cluster *cluster)

@@ -40,6 +40,16 @@ bool cluster_is_goodbye_urgent(const struct cluster *cluster);
  */
 void cluster_set_claiming(struct cluster *cluster, bool is_claiming);
 
+/* Watches whether clients still use this node. It is called at each tick, before cluster_tick_leaving(). */
+void cluster_tick_clients(struct cluster *cluster);
+
+/* Returns when a leave can take its next step without further news, or UINT64_MAX. */
+uint64_t cluster_leaving_due_ms(const struct cluster *cluster);
+
+/* Notes that a member has answered the exchange of the kind CLUSTER_EXCHANGE_GOODBYE. */
+void cluster_note_goodbye_heard(struct cluster *cluster);
+bool cluster_is_goodbye_heard(const struct cluster *cluster);
+
 /* Notes how many batches of full syncs other members have acknowledged to this node so far. */
 void cluster_note_batches(struct cluster *cluster, uint64_t count);
 

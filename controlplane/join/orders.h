@@ -16,6 +16,7 @@ void cluster_order_removal(struct cluster *cluster, uint64_t id, enum table_orde
 
 /* An order waits at most this long for the table, which is enough for an election. */
 #define CLUSTER_ORDER_MS 8000u
+#define CLUSTER_WATCH_MS 500u
 
 /* Each kind of order is listed with the call that gives it. */
 enum cluster_order_kind {
@@ -26,6 +27,10 @@ enum cluster_order_kind {
 	CLUSTER_ORDER_ACCEPT_LOSS, /* recovery_accept_losses() */
 	CLUSTER_ORDER_REBALANCE,   /* placement_ask_for_plan() */
 	CLUSTER_ORDER_PLAN,        /* placement_enter_plan(), which has returned 'number' */
+	/* This is no order. It waits while the node joins or leaves, but only for CLUSTER_WATCH_MS.
+	 * A leave lasts until the process ends.
+	 */
+	CLUSTER_ORDER_WATCH,
 };
 
 /* Describes an order that this node has just accepted from the operator. */
@@ -54,6 +59,9 @@ void cluster_follow_orders(struct cluster *cluster, bool repeats);
 
 /* Carries out the orders that the table has. */
 void cluster_tick_orders(struct cluster *cluster);
+
+/* Answers the callers of cluster_await_order() whose wait is over. */
+void cluster_answer_waiters(struct cluster *cluster);
 
 /* The process ends, so all who wait are told that the outcome is unknown. */
 void cluster_abandon_orders(struct cluster *cluster);

@@ -5,7 +5,7 @@
 #include "controlplane/cluster/cluster.h"
 #include "storage/base/prng.h"
 
-/* The full syncs of other owners count as progress for so long after the last sign of it. */
+/* The time in which other owners send full syncs is no stall, for so long after the last sign of progress. */
 #define UNSEEN_MS 50000u
 
 /* Whether a member that stays has every acknowledged write. An owner that does not wait for its
@@ -113,7 +113,8 @@ bool stop_progress_is_vain(struct stop_progress *progress, const struct cluster 
 	if (is_of_use || stamp != progress->stamp || progress->since_ms == 0)
 		progress->since_ms = progress->advanced_ms = cluster_now(cluster);
 	else if (is_any_sent && cluster_now(cluster) < progress->advanced_ms + UNSEEN_MS)
-		progress->since_ms = cluster_now(cluster);
+		progress->since_ms += cluster_now(cluster) - progress->looked_ms;
+	progress->looked_ms = cluster_now(cluster);
 	progress->stamp = stamp;
 	return cluster_now(cluster) >= progress->since_ms + STOP_STALL_MS;
 }

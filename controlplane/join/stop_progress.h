@@ -15,8 +15,9 @@ struct stop_progress {
 	/* This digest of what is done has not changed since that time. */
 	uint64_t stamp;
 	uint64_t advanced_ms;
-	/* There has been no reason to wait since this time. */
+	/* The stall has begun at this time, if the time in which others were sending is left out. */
 	uint64_t since_ms;
+	uint64_t looked_ms;
 	/* The other members together have never used more memory during their full syncs. */
 	uint64_t peak_bytes;
 	/* At the last look, no member that stays was in step with one of this node's partitions. */

@@ -16,7 +16,6 @@
 #include "controlplane/migration/copies/spare_room.h"
 #include "controlplane/migration/copies/last_copy.h"
 #include "controlplane/migration/copies/manager.h"
-#include "controlplane/migration/give_way.h"
 #include "controlplane/migration/migrator.h"
 #include "controlplane/migration/migrator_host.h"
 #include "controlplane/migration/migrator_phases.h"

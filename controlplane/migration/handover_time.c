@@ -15,7 +15,7 @@
 #define GAP_MS_MAX 100u
 /* To begin and to hand over one partition, beside other jobs. */
 #define PARTITION_MS UINT64_C(1)
-/* The others learn that the node stops, and wait until its members have settled. */
+/* The others learn that the node stops. If a member is missing then, the plan waits for it. */
 #define PLAN_MS (PLANNER_SETTLE_MS + 200u)
 
 static uint64_t work_of(const struct handover_load *load)

@@ -66,6 +66,9 @@ void migrator_run(struct migrator *migrator);
 /* Microseconds until then, 0 = at once, after what else there is to do. */
 uint64_t migrator_wait_us(const struct migrator *migrator);
 
+/* Returns how many partitions may be moving to this node at once. */
+uint32_t migrator_imports_max(const struct migrator *migrator);
+
 /* Jobs that have ended so far, well or not. */
 uint32_t migrator_ended(const struct migrator *migrator);
 

@@ -16,6 +16,10 @@
  */
 #define RATE_MS 500u
 #define RATE_MS_MAX 5000u
+/* Most steps of a move wait for a message or a commit, and carry no data. So this many moves are in
+ * flight for each of migration.jobs. Their sources limit how many of them copy.
+ */
+#define IMPORTS_PER_JOB 8u
 
 /* ---- the books ---- */
 
@@ -239,6 +243,16 @@ bool migrator_end_taken_back(struct migrator *migrator, uint32_t partition)
 	return true;
 }
 
+/* migration.rate holds for each move, so further moves would undo that limit, and gain nothing. */
+uint32_t migrator_imports_max(const struct migrator *migrator)
+{
+	const uint32_t jobs = migrator->options.target_max;
+
+	if (migrator->options.migration.bytes_per_s != 0)
+		return jobs;
+	return RTE_MAX(jobs, RTE_MIN(jobs * IMPORTS_PER_JOB, MIGRATION_JOBS_MAX / 2));
+}
+
 int migrator_begin_move(struct migrator *migrator, uint32_t partition)
 {
 	const struct migration_view view = {
@@ -249,7 +263,7 @@ int migrator_begin_move(struct migrator *migrator, uint32_t partition)
 		.phase = TARGET_PREPARING
 	};
 
-	if (partition_set_count(&migrator->importing) >= migrator->options.target_max)
+	if (partition_set_count(&migrator->importing) >= migrator_imports_max(migrator))
 		return -ENOSPC;
 	if (!move_target_begin(migrator->manager, partition, view.job))
 		return -ENOMEM;

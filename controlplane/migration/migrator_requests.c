@@ -63,7 +63,7 @@ static int explain(const struct migrator *migrator, int result, uint32_t partiti
 		return refuse(error, result,
 			      "this node is already taking over %u partitions: wait, or raise "
 			      "migration.jobs",
-			      migrator->options.target_max);
+			      migrator_imports_max(migrator));
 	return refuse(error, result, "cannot import partition %u: %s", partition,
 		      strerror(-result));
 }

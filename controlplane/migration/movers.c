@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "controlplane/bus/contract.h"
-#include "controlplane/migration/give_way.h"
+#include "controlplane/util/give_way.h"
 #include "dataplane/core/core_clock.h"
 #include "storage/base/bell.h"
 #include "storage/base/thread_start.h"

@@ -15,7 +15,6 @@ struct rebalance_driver_options {
 	const struct log *log;
 	struct cluster *cluster;   /* hears how far a rebalance is */
 	struct migrator *migrator; /* outlives the driver */
-	uint32_t parallel_max;     /* imports at once */
 	uint64_t seed;             /* of the pauses after failures */
 };
 

@@ -21,11 +21,10 @@
 #include "storage/base/version.h"
 
 /* These are the pauses between two rounds of asking members for their offers. The short one applies
- * while a partition waits for the answers. A leave asks less often, because it lasts for seconds
- * and each answer is a whole state. The long one applies while only the next save can use them.
+ * while a partition waits for the answers. A leaving node asks once when it has no copies left, and
+ * the members then tell it of their saves, so the long pause only covers a lost exchange.
  */
 #define URGENT_ASK_MS 200u
-#define LEAVE_ASK_MS 500u
 #define ASK_MS 2000u
 /* One round asks at most this many members. */
 #define ASK_COUNT_MAX 16u
@@ -286,7 +285,7 @@ static bool collect_unsaved_at(const struct cluster *cluster, uint32_t index,
 	return has_any;
 }
 
-static bool lacks_replicas(const struct cluster *cluster, uint32_t partition)
+bool recovery_lacks_replicas(const struct cluster *cluster, uint32_t partition)
 {
 	const struct node *backups[BACKUP_COUNT_MAX];
 
@@ -297,7 +296,7 @@ void recovery_collect_needed(const struct cluster *cluster, struct partition_set
 {
 	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
 		if (recovery_needs_snapshot(cluster, p) ||
-		    (recovery_offers_items(cluster, p) && lacks_replicas(cluster, p)))
+		    (recovery_offers_items(cluster, p) && recovery_lacks_replicas(cluster, p)))
 			partition_set_add(needed, p);
 	}
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++)
@@ -371,6 +370,19 @@ bool recovery_is_save_awaited(const struct cluster *cluster, bool has_unfiled)
 			return true;
 	}
 	return false;
+}
+
+void recovery_tell_leavers_of_save(struct cluster *cluster)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (member && member->node.state == NODE_LEAVING &&
+		    !recovery_stops_without_saves(cluster, &member->node))
+			cluster_exchange(cluster, &member->node.control, GOSSIP_SCOPE_ALL,
+					 (struct cluster_exchange_purpose){
+						 .kind = CLUSTER_EXCHANGE_GOSSIP });
+	}
 }
 
 /* ---- finding the newest file ---- */
@@ -612,6 +624,8 @@ void recovery_announce_health(struct cluster *cluster, const struct node_health 
 		self.health.troubles |= NODE_TROUBLE_VOTES_UNSAVED;
 	if (may_offer(cluster))
 		self.health.troubles |= NODE_TROUBLE_OFFERS;
+	if (cluster_is_serving(cluster))
+		self.health.troubles &= ~(uint32_t)NODE_TROUBLE_FENCED;
 	if (may_lack_data(cluster))
 		self.health.troubles |= NODE_TROUBLE_RESTORING;
 	self.health.troubles |= configured->troubles & NODE_TROUBLE_CRASHED;
@@ -730,22 +744,35 @@ static void report_wait(struct cluster *cluster, const struct member *unsaved)
 			"node=%s", unsaved->node.name);
 }
 
+/* Whether this node's record lacks news that others may wait for. New troubles are in no hurry, so
+ * they are announced with the next health sample.
+ */
+static bool is_health_outdated(const struct cluster *cluster, const struct node_health *health)
+{
+	return may_offer(cluster) != ((health->troubles & NODE_TROUBLE_OFFERS) != 0) ||
+	       (recovery_of(cluster)->offers.old_count > 0) != health->has_old_copies ||
+	       ((health->troubles & NODE_TROUBLE_FENCED) && cluster_is_serving(cluster)) ||
+	       ((health->troubles & NODE_TROUBLE_RESTORING) && !may_lack_data(cluster));
+}
+
 void recovery_tick_offers(struct cluster *cluster)
 {
 	struct recovery_offers *offers = &recovery_of(cluster)->offers;
 	const struct node_health health = cluster_self(cluster)->health;
-	bool is_drained = cluster_is_in(cluster, CLUSTER_LEAVING) &&
-			  !has_copies(cluster, cluster_self_id(cluster));
+	const bool is_drained = cluster_is_in(cluster, CLUSTER_LEAVING) &&
+				!has_copies(cluster, cluster_self_id(cluster));
 	bool is_vacant;
 
-	if (may_offer(cluster) != ((health.troubles & NODE_TROUBLE_OFFERS) != 0) ||
-	    (offers->old_count > 0) != health.has_old_copies)
+	if (is_health_outdated(cluster, &health))
 		recovery_announce_health(cluster, &health);
 	report_wait(cluster, is_drained ? recovery_find_unsaved(cluster) : NULL);
+	if (is_drained && !offers->was_drained)
+		offers->asked_ms = 0;
+	offers->was_drained = is_drained;
 	if (cluster_now(cluster) < offers->asked_ms + URGENT_ASK_MS)
 		return;
 	is_vacant = recovery_find_untold(cluster) && has_partition_to_recover(cluster);
-	if (cluster_now(cluster) < offers->asked_ms + (is_drained ? LEAVE_ASK_MS : ASK_MS) &&
+	if (cluster_now(cluster) < offers->asked_ms + ASK_MS &&
 	    !awaits_any_member(cluster, is_vacant))
 		return;
 	offers->asked_ms = cluster_now(cluster);

@@ -114,6 +114,12 @@ const struct member *recovery_find_unsaved(const struct cluster *cluster);
  */
 bool recovery_is_save_awaited(const struct cluster *cluster, bool has_unfiled);
 
+/* Sends this node's state, with the offers of its new file, to each member that waits for saves. */
+void recovery_tell_leavers_of_save(struct cluster *cluster);
+
+/* Whether the partition has fewer living replicas than it should. */
+bool recovery_lacks_replicas(const struct cluster *cluster, uint32_t partition);
+
 /* Whether a leaving node ends before the new owners have saved its partitions. It does so if the
  * cluster has replicas and the node will return, because its file keeps them until their save.
  */

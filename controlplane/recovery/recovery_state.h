@@ -68,6 +68,7 @@ struct recovery_offers {
 	/* The member with this index was asked last, at this time. */
 	uint32_t asked;
 	uint64_t asked_ms;
+	bool was_drained; /* At the last tick, this node was leaving and had no copies left. */
 	uint64_t report_at_ms;
 };
 

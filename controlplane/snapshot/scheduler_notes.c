@@ -39,11 +39,11 @@ static void work(void *context, struct reader *reader)
 }
 
 /* Begins snapshot_file_look() and the addition to the file. 0 or -errno. */
-static int snapshot_note_begin(struct snapshot_note *note)
+static int snapshot_note_begin(struct snapshot_note *note, int end_fd)
 {
 	int error;
 
-	note->job = (struct snapshot_job){ .work = work, .context = note };
+	note->job = (struct snapshot_job){ .work = work, .context = note, .end_fd = end_fd };
 	error = snapshot_job_begin(&note->job);
 	if (error != 0)
 		free_state(note);
@@ -224,7 +224,7 @@ bool scheduler_begin_note(struct snapshot_scheduler *scheduler, bool is_save_due
 	scheduler->watch.look_at_ms = now_of(scheduler) + SNAPSHOT_LOOK_MS;
 	error = has_members && !note->is_look ? scheduler_plan_members(scheduler) : 0;
 	if (error == 0)
-		error = snapshot_note_begin(note);
+		error = snapshot_note_begin(note, scheduler->options.job_end_fd);
 	if (error != 0 && !note->is_look)
 		fail_note(scheduler, error);
 	return error == 0;
@@ -237,7 +237,7 @@ bool scheduler_note_and_wait(struct snapshot_scheduler *scheduler)
 	note->is_look = false;
 	note->file = scheduler->options.file;
 	note->head = scheduler->status.head;
-	if (snapshot_note_begin(note) != 0)
+	if (snapshot_note_begin(note, scheduler->options.job_end_fd) != 0)
 		return false;
 	scheduler_end_note(scheduler);
 	return note->error == 0 && note->presence == SNAPSHOT_IS_INTACT;

@@ -83,6 +83,7 @@ bool scheduler_look_at_partitions(struct snapshot_scheduler *scheduler)
 	const struct gossip *gossip = cluster_gossip(scheduler->options.cluster);
 	bool counts_departures = !scheduler->save || scheduler->is_confirmed, has_moved = false;
 
+	scheduler->is_receiving = false;
 	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
 		struct snapshot_tenure *known = &scheduler->ledger.present[p];
 		const struct manager_view view = manager_view(scheduler->options.copies, p);
@@ -91,8 +92,8 @@ bool scheduler_look_at_partitions(struct snapshot_scheduler *scheduler)
 		if (found.epoch != 0 || counts_departures)
 			has_moved |= (known->epoch == 0) != (found.epoch == 0) ||
 				     known->breaks != found.breaks;
-		if (view.role == MANAGER_FOLLOWING && !view.is_in_step && !view.has_move_target)
-			scheduler->receiving_ms = now_of(scheduler);
+		scheduler->is_receiving |=
+			view.role == MANAGER_FOLLOWING && !view.is_in_step && !view.has_move_target;
 		scheduler->departures[p] += known->epoch != 0 && found.epoch == 0;
 		*known = found;
 		if (cluster_table_owner(cluster_owners(scheduler->options.cluster), p) !=
@@ -100,6 +101,8 @@ bool scheduler_look_at_partitions(struct snapshot_scheduler *scheduler)
 			scheduler->givers[p] =
 				cluster_table_owner(cluster_owners(scheduler->options.cluster), p);
 	}
+	if (scheduler->is_receiving)
+		scheduler->receiving_ms = now_of(scheduler);
 	return has_moved;
 }
 

@@ -67,8 +67,11 @@ struct snapshot_scheduler {
 		[PARTITION_COUNT_MAX]; /* the last other node that owned each partition; 0 = none */
 	/* The save that wrote the file has read these partitions from memory, and has not copied them. */
 	struct partition_set scanned;
-	/* At this time a replica was last on its way to this node. */
+	/* A replica is on its way to this node, or was so last at 'receiving_ms'. */
+	bool is_receiving;
 	uint64_t receiving_ms;
+	/* The changes since the last save came from a plan or a repair, whose end can be seen. */
+	bool follows_plan;
 	uint64_t note_at_ms;                    /* earliest */
 	bool is_marked;                         /* the file says that it is outdated */
 	uint64_t versions[PARTITION_COUNT_MAX]; /* the file has all writes up to these */

@@ -66,7 +66,7 @@ bool snapshot_items_must_pause(const struct snapshot_items *items, struct cpu_lo
 							     world_now_ms(options->world));
 }
 
-/* Threads pause one after the other, so together they disturb requests about as much as one. */
+/* Threads offer their CPUs one after the other, so together they disturb requests about as much as one. */
 static void give_way(struct scanner *scanner)
 {
 	struct team *team = scanner->team;

@@ -2,27 +2,31 @@
 /* One short-lived thread for each job. The simulation has a stand-in for this file. */
 #include "controlplane/snapshot/snapshot_job.h"
 
-#include <time.h>
+#include <sys/eventfd.h>
 
+#include "controlplane/util/give_way.h"
 #include "dataplane/worker/worker_thread_slice.h"
 #include "storage/base/thread_start.h"
 
-#define PAUSE_NS 100000
+/* With a longer time slice, a thread that polls would keep the CPU for its whole turn at each offer. */
+#define SLICE_NS 100000
 
 static void *run(void *context)
 {
 	struct snapshot_job *job = context;
 	struct reader *reader = NULL;
+	const int end_fd = job->end_fd;
 
 	if (job->dataplane) {
 		reader = dataplane_reader_register(job->dataplane, "snapshot");
-		/* or each pause lasts the whole turn of a thread that polls */
-		thread_slice_set(PAUSE_NS);
+		thread_slice_set(SLICE_NS);
 	}
 	job->work(job->context, reader);
 	if (reader)
 		dataplane_reader_unregister(reader);
 	__atomic_store_n(&job->is_done, true, __ATOMIC_RELEASE);
+	if (end_fd > 0)
+		eventfd_write(end_fd, 1);
 	return NULL;
 }
 
@@ -52,5 +56,7 @@ void snapshot_job_end(struct snapshot_job *job)
 
 void snapshot_job_pause(void)
 {
-	nanosleep(&(struct timespec){ 0, PAUSE_NS }, NULL);
+	static thread_local struct give_way way;
+
+	give_way_offer(&way);
 }

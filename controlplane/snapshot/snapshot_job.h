@@ -13,6 +13,7 @@ struct snapshot_job {
 	void (*work)(void *context, struct reader *reader);
 	void *context;
 	struct dataplane *dataplane; /* whose items it reads; NULL = none */
+	int end_fd; /* This eventfd is signalled when the work is done. It may be 0, for none. */
 
 	bool is_running; /* from begin to end */
 	bool is_done;    /* naturally atomic */
@@ -25,7 +26,7 @@ bool snapshot_job_is_done(struct snapshot_job *job);
 /* Waits until it is done, if it runs. */
 void snapshot_job_end(struct snapshot_job *job);
 
-/* For the work: lets others have the CPU for a moment. */
+/* The work calls this to offer its CPU to other threads, as a mover does: see give_way.h. */
 void snapshot_job_pause(void);
 
 #endif

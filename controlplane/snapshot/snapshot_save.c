@@ -273,7 +273,9 @@ static void begin_end(struct snapshot_save *save)
 {
 	int error;
 
-	save->job = (struct snapshot_job){ .work = work_on_end, .context = save };
+	save->job = (struct snapshot_job){ .work = work_on_end,
+					   .context = save,
+					   .end_fd = save->options.job_end_fd };
 	error = snapshot_job_begin(&save->job);
 	save->state = error == 0 ? SNAPSHOT_SAVE_FINISHING : SNAPSHOT_SAVE_DONE;
 	if (error != 0)
@@ -306,7 +308,8 @@ int snapshot_save_begin(struct snapshot_save **result, const struct snapshot_sav
 	save->begun_ms = world_now_ms(options->world);
 	save->job = (struct snapshot_job){ .work = work_on_items,
 					   .context = save,
-					   .dataplane = options->dataplane };
+					   .dataplane = options->dataplane,
+					   .end_fd = options->job_end_fd };
 	error = snapshot_job_begin(&save->job);
 	if (error != 0) {
 		free(save);

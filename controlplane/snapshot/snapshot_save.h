@@ -52,6 +52,7 @@ struct snapshot_save_options {
 	struct snapshot_clock clock;
 	bool is_last;   /* nobody is served any more: as fast as it can; and it will be read soon */
 	bool keeps_old; /* see snapshot_file_commit() */
+	int job_end_fd; /* See snapshot_job.end_fd. */
 };
 
 struct snapshot_progress {

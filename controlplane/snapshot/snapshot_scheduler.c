@@ -19,11 +19,13 @@
 #include "controlplane/snapshot/snapshot_advice.h"
 #include "storage/snapshot/snapshot_file.h"
 
-/* A node saves so long after a partition has come or gone. Later changes do not put that save off. */
+/* A node saves at most so long after a partition has come or gone, so that moves by hand share a
+ * save. Later changes do not put that save off. After a plan or a repair, it waits only for its copies.
+ */
 #define CHANGE_MS 2000u
 /* While a plan has further moves for this node, that save waits for the last of them, but for so long at most. */
 #define PLAN_MS 300000u
-/* The replicas of a repair follow each other within this time. */
+/* While partitions lack replicas, those of a repair follow each other within this time. */
 #define PAUSE_MS 200u
 /* A correction of the calendar by more than this counts as such a change. */
 #define MISDATED_MS 2000
@@ -147,6 +149,8 @@ static void succeed(struct snapshot_scheduler *scheduler, const struct snapshot_
 	scheduler->status.saves++;
 	if (!scheduler->is_rewriting)
 		schedule(scheduler);
+	if (!scheduler->is_stopped)
+		recovery_tell_leavers_of_save(scheduler->options.cluster);
 	log_info(scheduler->options.log, "snapshot", "saved",
 		 "items=%" PRIu64 " bytes=%" PRIu64 " ms=%" PRIu64 " former_partitions=%u",
 		 result->head.items, result->head.size, result->took_ms,
@@ -195,6 +199,7 @@ static void begin_save(struct snapshot_scheduler *scheduler)
 		.is_last = scheduler->is_stopped,
 		.present_id = scheduler->status.head.id,
 		.keeps_old = scheduler_has_orphans(scheduler),
+		.job_end_fd = scheduler->options.job_end_fd,
 	};
 	int error;
 
@@ -202,6 +207,7 @@ static void begin_save(struct snapshot_scheduler *scheduler)
 	scheduler->is_confirmed = false;
 	scheduler->is_rewriting = scheduler_is_waiting(scheduler);
 	scheduler->change_at_ms = NEVER;
+	scheduler->follows_plan = false;
 	scheduler->orphans_planned = snapshot_restore_orphans(scheduler->options.restore);
 	snapshot_ledger_plan(&scheduler->ledger, &scheduler->plan);
 	scheduler->plan.is_outdated =
@@ -357,10 +363,35 @@ static bool is_awaited(const struct snapshot_scheduler *scheduler)
 	return recovery_is_save_awaited(scheduler->options.cluster, has_unfiled);
 }
 
-/* The table names a new owner some milliseconds before it holds the partition. A save that began in between would have to be repeated. */
-static bool are_moves_over(const struct cluster *cluster)
+/* Whether any owner may still send a new replica: the plan has a goal, or a partition lacks one. */
+static bool may_replicas_come(const struct cluster *cluster)
 {
-	return !placement_expects_moves(cluster) &&
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
+		if (placement_goal(cluster, p) || recovery_lacks_replicas(cluster, p))
+			return true;
+	}
+	return false;
+}
+
+/* Owners choose their new replicas themselves, so this node expects more as long as some arrive. */
+static bool expects_partitions(const struct snapshot_scheduler *scheduler)
+{
+	const struct cluster *cluster = scheduler->options.cluster;
+
+	return placement_expects_moves(cluster) || scheduler->is_receiving ||
+	       (now_of(scheduler) < scheduler->receiving_ms + PAUSE_MS &&
+		may_replicas_come(cluster));
+}
+
+/* The table names a new owner some milliseconds before it holds the partition. A save that began in
+ * between would have to be repeated. One that ran beside this node's copies would delay requests.
+ */
+static bool are_moves_over(const struct snapshot_scheduler *scheduler)
+{
+	const struct cluster *cluster = scheduler->options.cluster;
+
+	return !expects_partitions(scheduler) &&
+	       partition_set_is_empty(&cluster_self(cluster)->syncing_partitions) &&
 	       partition_set_count(cluster_held(cluster)) >=
 		       cluster_table_count_owned(cluster_owners(cluster), cluster_self_id(cluster));
 }
@@ -378,8 +409,11 @@ static bool is_due(const struct snapshot_scheduler *scheduler)
 		return true;
 	if (scheduler->is_ordered || scheduler->is_stopped)
 		return scheduler->is_ordered;
-	return now_ms >= RTE_MIN(scheduler->save_at_ms, scheduler->change_at_ms) ||
-	       (is_awaited(scheduler) && are_moves_over(scheduler->options.cluster));
+	if (now_ms >= RTE_MIN(scheduler->save_at_ms, scheduler->change_at_ms))
+		return true;
+	return scheduler->change_at_ms != NEVER && are_moves_over(scheduler) &&
+	       (is_awaited(scheduler) ||
+		(scheduler->follows_plan && !may_replicas_come(scheduler->options.cluster)));
 }
 
 /* ---- all ---- */
@@ -395,8 +429,8 @@ static bool is_filed_by(const struct member *giver)
 	       !(giver->node.health.troubles & NODE_TROUBLE_SNAPSHOT);
 }
 
-/* Whether the plan takes the partition away from this node, or may do so when a member's restart is
- * over. Otherwise it has come to stay.
+/* Whether the table or the plan takes the partition away from this node, or may do so when a member's
+ * restart is over. Otherwise it has come to stay.
  */
 static bool is_passing(const struct snapshot_scheduler *scheduler, uint32_t partition)
 {
@@ -404,14 +438,8 @@ static bool is_passing(const struct snapshot_scheduler *scheduler, uint32_t part
 	const struct partition_goal *goal = placement_goal(cluster, partition);
 
 	return scheduler->is_member_restarting ||
+	       !recovery_is_holder(cluster, cluster_self(cluster), partition) ||
 	       (goal && !partition_goal_names(goal, cluster_self_id(cluster)));
-}
-
-/* A repair has no plan, so its end shows only in that no further replica arrives. */
-static bool expects_partitions(const struct snapshot_scheduler *scheduler)
-{
-	return placement_expects_moves(scheduler->options.cluster) ||
-	       now_of(scheduler) < scheduler->receiving_ms + PAUSE_MS;
 }
 
 /* Returns when a save is due for the partitions that have come or gone. A node saves what has come
@@ -477,6 +505,10 @@ static void follow_changes(struct snapshot_scheduler *scheduler)
 	else if (!scheduler_is_of_cache(scheduler) && (has_moved || looks_for_unfiled(scheduler)))
 		due_ms = find_due_for_moves(scheduler, has_moved);
 	scheduler->change_at_ms = RTE_MIN(scheduler->change_at_ms, due_ms);
+	if (expects_partitions(scheduler))
+		scheduler->follows_plan = true;
+	else if (scheduler->follows_plan && scheduler->change_at_ms == NEVER && !scheduler->save)
+		scheduler->follows_plan = !are_moves_over(scheduler);
 }
 
 void snapshot_scheduler_tick(struct snapshot_scheduler *scheduler)
@@ -494,6 +526,8 @@ void snapshot_scheduler_tick(struct snapshot_scheduler *scheduler)
 		scheduler_end_note(scheduler);
 	if (scheduler->save) {
 		follow_save(scheduler);
+		if (!scheduler->save)
+			announce_filed(scheduler);
 		return;
 	}
 	is_save_due = is_due(scheduler);
@@ -505,11 +539,6 @@ void snapshot_scheduler_tick(struct snapshot_scheduler *scheduler)
 		snapshot_restore_load(scheduler->options.restore, scheduler->path,
 				      scheduler->status.head.id);
 	}
-}
-
-bool snapshot_scheduler_is_working(const struct snapshot_scheduler *scheduler)
-{
-	return scheduler->save || scheduler->note.job.is_running;
 }
 
 /* Whether the last save would only copy former partitions from the present file. */

@@ -25,6 +25,8 @@ struct snapshot_scheduler_options {
 	uint32_t
 		interval_ms; /* from the end of a save to the next; 0 = no schedule, as in any cache */
 	struct snapshot_prelude prelude;
+	/* A tick is due when this eventfd is signalled: see snapshot_job.end_fd. */
+	int job_end_fd;
 };
 
 enum snapshot_activity {
@@ -65,11 +67,9 @@ void snapshot_scheduler_destroy(struct snapshot_scheduler *scheduler);
  */
 [[nodiscard]] int snapshot_scheduler_expire_file(struct snapshot_scheduler *scheduler);
 
-/* To be called every SNAPSHOT_SCHEDULER_TICK_MS, or more often. */
+/* To be called every SNAPSHOT_SCHEDULER_TICK_MS, and when the cluster has news. On a node without a bus fewer ticks do. */
 #define SNAPSHOT_SCHEDULER_TICK_MS 20u
 void snapshot_scheduler_tick(struct snapshot_scheduler *scheduler);
-/* Whether it writes a file. On a node without a bus fewer ticks do while it does not. */
-bool snapshot_scheduler_is_working(const struct snapshot_scheduler *scheduler);
 
 /* Has all saved that was written up to now: a save that is under way is followed by another one. */
 void snapshot_scheduler_order(struct snapshot_scheduler *scheduler);

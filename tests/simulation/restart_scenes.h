@@ -151,13 +151,17 @@ static inline bool stop_all(struct sim *sim, uint32_t lead_ms)
 {
 	bool was_at_once;
 
+	/* Nodes that are told at a tick also end at one. */
+	run_ms(sim, 100 - sim->now_us / MS % 100);
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		CU_ASSERT(sim_tell_to_stop(sim, i, HANDOVER_MS));
 		if (i == 0 && lead_ms > 0)
 			run_ms(sim, lead_ms);
 	}
 	RUN_UNTIL(sim, 10000, has_any_ended(sim));
-	run_ms(sim, 1);
+	/* No datagram arrives within this time, so none of those that end in it hears another's good-bye. */
+	sim_push(sim, (struct sim_event){ .kind = EVENT_CLIENT }, 10, NULL, 0);
+	sim_run_for(sim, 10, NULL);
 	was_at_once = any_running(sim) == sim->node_count;
 	RUN_UNTIL(sim, 10000, any_running(sim) == sim->node_count);
 	return was_at_once;

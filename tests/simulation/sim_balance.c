@@ -44,7 +44,9 @@ static void count_moves(struct sim_load *load, const struct sim *sim, const stru
 		    (plan->is_by_load && !sim_node_serves(node, p)))
 			continue;
 		load->planned[p].to = 0;
-		sim->result->counts.load_moves += sim_node_serves(node, p);
+		/* A plan ends when the table names the last new owner, which serves a moment later. */
+		sim->result->counts.load_moves +=
+			cluster_table_owner(cluster_owners(node->cluster), p) == node->id;
 	}
 }
 

@@ -32,6 +32,8 @@ const struct cluster_snapshot *sim_snapshots_kept(const struct sim_snapshots *sn
 void sim_snapshots_load(struct sim_snapshots *snapshots);
 void sim_snapshots_start(struct sim_snapshots *snapshots);
 
+/* Makes the scheduler's next tick due at once, unless a scene holds it back. */
+void sim_snapshots_hurry(struct sim_snapshots *snapshots);
 void sim_snapshots_turn(struct sim_snapshots *snapshots);
 /* The save of a node that was stopped. */
 void sim_snapshots_save_last(struct sim_snapshots *snapshots);

@@ -83,8 +83,7 @@ SCENE(a_node_that_joins_gets_its_share_by_one_copy_each, .copies = 2, .node_coun
 	begin(sim);
 	begun = copies_begun(sim);
 	sim_restart_node(sim, 3);
-	wait_s(sim, 1);
-	CU_ASSERT(has_finding(cluster_at(sim, 0), "no_share"));
+	RUN_UNTIL(sim, 1000, has_finding(cluster_at(sim, 0), "no_share"));
 	wait_s(sim, 5);
 	for (uint32_t i = 0; i < 4; i++)
 		CU_ASSERT(owned_by(sim, i) == 16 && held_by(sim, i) == 32);

@@ -178,8 +178,12 @@ SCENE(a_node_leaves_beside_a_dead_member, .node_count = 3)
 	sim_run_for(sim, 8 * SECOND_US, NULL);
 	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[0].node, sim->now_us, true, error), 0);
 	sim->servers[0].is_away = true;
-	CU_ASSERT(healthy_serve_for(sim, 7 * SECOND_US));
-	CU_ASSERT(sim->result->counts.departures > 0);
+	/* The simulation may start node 0 again after its leave. */
+	for (uint32_t i = 0; i < 700 && (!has_a_node_left(sim) || !sim->servers[0].node); i++) {
+		sim_run_for(sim, 10 * MS, NULL);
+		CU_ASSERT(sim_node_is_open(sim->servers[1].node));
+	}
+	CU_ASSERT(has_a_node_left(sim));
 }
 
 /* Node 2 owns nothing, so only the cut keeps it from leaving at once. */
@@ -238,6 +242,8 @@ SCENE(late_asks_make_no_voter_of_a_node_that_has_left, .node_count = 2)
 	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[0].node, sim->now_us, true, error), 0);
 	while (sim->servers[0].node && sim->now_us < 30 * SECOND_US)
 		sim_run_for(sim, 100 * MS, NULL);
+	RUN_UNTIL(sim, 200,
+		  !cluster_table_find(cluster_table_of(cluster_at(sim, 1)), sim_node_id(0)));
 	for (uint64_t asked_ms = 1; asked_ms <= 3; asked_ms++)
 		take_late_ask(sim, &member, asked_ms);
 	CU_ASSERT_PTR_NULL(

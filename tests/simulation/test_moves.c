@@ -58,12 +58,18 @@ QUIET_SCENE(all_partitions_move_at_once_up_to_the_limit, THREE_NODES)
 	fill(sim);
 	for (uint32_t p = 0; p < 4; p++)
 		CU_ASSERT_EQUAL(import(sim, 1, p), 0);
+	/* A rate for each move limits them to migration.jobs. */
+	migrator_set_rate(migrator_at(sim, 1), 1 << 20);
 	CU_ASSERT_EQUAL(import(sim, 1, 4), ENOSPC);
+	migrator_set_rate(migrator_at(sim, 1), 0);
+	CU_ASSERT_EQUAL(migrator_imports_max(migrator_at(sim, 1)), 32);
+	CU_ASSERT_EQUAL(import(sim, 1, 5), 0);
 	/* The source has no room for a fifth one either: node 2 waits until it has. */
 	CU_ASSERT_EQUAL(import(sim, 2, 4), 0);
 	run_to_rest(sim);
 	CU_ASSERT_EQUAL(owner_at(sim, 0, 0), sim_node_id(1));
 	CU_ASSERT_EQUAL(owner_at(sim, 0, 4), sim_node_id(2));
+	CU_ASSERT_EQUAL(owner_at(sim, 0, 5), sim_node_id(1));
 	expect_owner(sim, 1, 2);
 }
 

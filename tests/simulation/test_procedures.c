@@ -83,7 +83,8 @@ SCENE(a_crash_during_a_hand_over_stops_nothing, STORE_OF(3))
 	begin(sim);
 	sim->forgives_nothing = true;
 	stop(sim, 2, HANDOVER_MS);
-	sim_run_for(sim, 30 * MS, NULL);
+	RUN_UNTIL(sim, 200,
+		  !partition_set_is_empty(&cluster_self(cluster_at(sim, 2))->migrating_partitions));
 	sim_crash_node(sim, 1);
 	CU_ASSERT(sim_run_for(sim, 20 * SECOND_US, does_node_0_serve_all));
 	sim_run_for(sim, 10 * SECOND_US, NULL);
@@ -156,7 +157,8 @@ SCENE(the_last_node_of_a_whole_stop_tells_the_others_before_it_ends, STORE_OF(3)
 	stop(sim, 1, HANDOVER_MS);
 	sim_run_for(sim, SECOND_US / 20, NULL);
 	stop(sim, 2, HANDOVER_MS);
-	sim_run_for(sim, SECOND_US * 19 / 100, NULL);
+	/* Node 2 may end as soon as the others have, which is 150 ms from now at the earliest. */
+	sim_run_for(sim, SECOND_US * 14 / 100, NULL);
 	CU_ASSERT(sim->servers[2].node && !cluster_at(sim, 2)->is_ended);
 	for (uint32_t i = 0; i < 2; i++)
 		CU_ASSERT(!sim->servers[i].node || cluster_stop_obstacle(cluster_at(sim, i)));

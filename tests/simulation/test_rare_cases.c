@@ -252,6 +252,7 @@ SCENE(a_cluster_settles_with_the_old_copy_of_a_backup_that_is_too_small, .copies
 		CU_ASSERT(sim_client_try(&sim->clients[0], sim->now_us, SIM_REMOVE, key, 0));
 		sim_plan_client(sim, 0);
 		sim_run_for(sim, 20 * MS, NULL);
+		RUN_UNTIL(sim, 100, sim->clients[0].state == SIM_CLIENT_RESTING);
 	}
 	sim->history.is_evicting = true;
 	sim_crash_node(sim, 1);

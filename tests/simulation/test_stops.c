@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* These scenes show when a node ends that is stopped, leaves or is removed, and what others see. */
 #include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_state.h"
 #include "controlplane/join/contract.h"
 #include "tests/simulation/quiet_scenes.h"
 
@@ -236,6 +237,11 @@ QUIET_SCENE(who_leaves_and_is_told_to_stop_has_its_time, .node_count = 3)
 	CU_ASSERT_TRUE(has_ended(sim, 0));
 }
 
+static uint64_t count_steady_requests(void *context)
+{
+	return ((const struct sim_node *)context)->now_us;
+}
+
 /* Those that are sent away had forwarded requests under way, which the others answer only to
  * members.
  */
@@ -244,6 +250,7 @@ QUIET_SCENE(clients_are_sent_away_before_the_others_forget_the_node, .node_count
 	char error[CLUSTER_ERROR_SIZE];
 
 	take_charge(sim);
+	cluster_at(sim, 1)->options.host.count_requests = count_steady_requests;
 	CU_ASSERT_EQUAL(cluster_leave(cluster_at(sim, 1), true, error), 0);
 	run_ms(sim, 100);
 	CU_ASSERT_FALSE(turns_away(sim, 1));

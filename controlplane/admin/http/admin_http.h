@@ -37,12 +37,12 @@ struct admin_request {
 	bool is_over_tls;
 	/* The method was HEAD, which routes take for GET. */
 	bool is_head;
+	const struct evkeyvalq *headers; /* NULL = none */
 	/* For raw routes alone: */
 	size_t rest_size;  /* bytes of 'rest' */
 	const char *query; /* as it came; NULL = none */
 	const uint8_t *bytes;
-	size_t size;                     /* of 'bytes', the body */
-	const struct evkeyvalq *headers; /* NULL = none */
+	size_t size; /* of 'bytes', the body */
 };
 
 #define ADMIN_REPLY_HEADERS_MAX 4u
@@ -220,7 +220,7 @@ struct admin_call {
 	const char *host;
 	const char *authorization;
 	const char *content_type;
-	const struct evkeyvalq *headers; /* all of them, for raw routes */
+	const struct evkeyvalq *headers; /* all of them */
 	const char *body;
 	size_t body_size;
 	const struct tls_stream *tls; /* of its connection; NULL = it came in clear */

@@ -412,7 +412,6 @@ static void call_raw(const struct admin_route *route, void *context, const struc
 {
 	request->rest_size = request->path_size - (size_t)(request->rest - request->path);
 	request->query = call->query;
-	request->headers = call->headers;
 	request->bytes = (const uint8_t *)call->body;
 	request->size = call->body_size;
 	route->handle(context, request, reply);
@@ -425,6 +424,7 @@ void admin_router_call(const struct admin_router *router, const struct admin_cal
 
 	if (!find_destination(router, call, &to, reply))
 		return;
+	to.request.headers = call->headers;
 	if (!to.route)
 		router->page(router->page_context, reply);
 	else if (to.table->is_raw)

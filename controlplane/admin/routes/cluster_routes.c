@@ -3,6 +3,9 @@
 #include "controlplane/admin/routes/cluster_routes.h"
 
 #include <errno.h>
+#include <event2/http.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "controlplane/admin/http/admin_body.h"
 #include "controlplane/admin/cluster_json.h"
@@ -24,13 +27,49 @@ static void reply_outcome(struct admin_reply *reply, int result, const char *err
 			json_pack("{ss}", "phase", cluster_phase_name(cluster_phase(cluster)));
 }
 
+static void describe_cluster(struct cluster *cluster, struct admin_reply *reply)
+{
+	reply->json = cluster_json(cluster);
+	/* Without this field, godwitctl 0.7.0 skips all findings on certificates. */
+	json_object_set_new(reply->json, "reports_security", json_true());
+}
+
+struct phase_watch {
+	struct cluster *cluster;
+	struct admin_reply *reply;
+};
+
+static void finish_watch(void *context, enum cluster_outcome outcome)
+{
+	const struct phase_watch watch = *(struct phase_watch *)context;
+
+	free(context);
+	if (outcome == CLUSTER_ORDER_UNKNOWN) {
+		admin_reply_error(watch.reply, 503, "this node is stopping");
+	} else {
+		describe_cluster(watch.cluster, watch.reply);
+		json_object_set_new(watch.reply->json, "has_waited", json_true());
+	}
+	admin_reply_finish(watch.reply);
+}
+
+/* With the header "Prefer: wait" (RFC 7240), the reply waits for the end of a join or a leave. */
 static void handle_cluster(void *context, const struct admin_request *request,
 			   struct admin_reply *reply)
 {
-	(void)request;
-	reply->json = cluster_json(context);
-	/* Without this field, godwitctl 0.7.0 skips all findings on certificates. */
-	json_object_set_new(reply->json, "reports_security", json_true());
+	const char *preference =
+		request->headers ? evhttp_find_header(request->headers, "Prefer") : nullptr;
+	struct phase_watch *watch =
+		preference && strcasestr(preference, "wait") ? malloc(sizeof(*watch)) : nullptr;
+
+	if (!watch) {
+		describe_cluster(context, reply);
+		return;
+	}
+	*watch = (struct phase_watch){ context, reply };
+	reply->is_deferred = true;
+	cluster_await_order(context, &(struct cluster_order){ .kind = CLUSTER_ORDER_WATCH },
+			    finish_watch, watch);
 }
 
 static void handle_nodes(void *context, const struct admin_request *request,

@@ -18,9 +18,10 @@
 #define POLL_MS 200
 #define JOIN_MS_MAX 30000
 #define NEWS_MS_MAX 3000 /* for news to reach other members */
-#define LEAVE_MISSED_MAX 3
-/* A node that leaves runs for longer than this after it has given its last copy away. */
-#define LEAVE_LINGER_MS 450
+/* A busy node may miss a question about its leave, but not so many in a row. */
+#define LEAVE_TRIES 3
+/* A node that does not hold its reply is asked so often that its last phase is seen. */
+#define LEAVE_POLL_MS 40
 
 static enum ctl_exit no_arguments(struct ctl *ctl, int argc, char **argv)
 {
@@ -408,6 +409,11 @@ static enum ctl_exit run_create(struct ctl *ctl, int argc, char **argv)
 	return code;
 }
 
+static bool has_waited(const json_t *cluster)
+{
+	return json_is_true(json_object_get(cluster, "has_waited"));
+}
+
 /* One look at how joining goes, which has begun; false: go on waiting. A node does not answer while it starts anew with the
  * cluster's number of partitions.
  */
@@ -418,8 +424,10 @@ static bool look_at_join(struct ctl *ctl, bool is_last, enum ctl_exit *code)
 	bool is_over = true;
 
 	*code = (is_last ? admin_get : admin_get_quietly)(ctl, "/v1/cluster", &cluster);
-	if (*code != CTL_OK && !is_last)
+	if (*code != CTL_OK && !is_last) {
+		ctl->pause(ctl, POLL_MS);
 		return false;
+	}
 	if (*code == CTL_UNREACHABLE)
 		*code = CTL_UNKNOWN;
 	if (*code != CTL_OK)
@@ -433,6 +441,8 @@ static bool look_at_join(struct ctl *ctl, bool is_last, enum ctl_exit *code)
 	else
 		fprintf(ctl->out, "joined: %u nodes alive\n",
 			(unsigned)json_integer_at(cluster, "cluster.alive"));
+	if (!is_over && !has_waited(cluster))
+		ctl->pause(ctl, POLL_MS);
 	json_decref(cluster);
 	return is_over;
 }
@@ -442,11 +452,12 @@ static enum ctl_exit wait_for_join(struct ctl *ctl)
 	time_t end_s = time(NULL) + JOIN_MS_MAX / 1000; /* each look may take a whole timeout */
 	enum ctl_exit code;
 
-	for (int waited_ms = 0; waited_ms < JOIN_MS_MAX; waited_ms += POLL_MS) {
-		if (look_at_join(ctl, waited_ms + POLL_MS >= JOIN_MS_MAX || time(NULL) > end_s,
-				 &code))
+	ctl->prefers_wait = true;
+	for (int looks_left = JOIN_MS_MAX / POLL_MS; looks_left > 0; looks_left--) {
+		if (time(NULL) > end_s)
+			looks_left = 1;
+		if (look_at_join(ctl, looks_left == 1, &code))
 			return code;
-		ctl->pause(ctl, POLL_MS);
 	}
 	return command_fail(ctl, CTL_UNKNOWN,
 			    "no member answered within %d s; the node keeps trying: run godwitctl "
@@ -471,54 +482,56 @@ static enum ctl_exit run_join(struct ctl *ctl, int argc, char **argv)
 
 /* ---- leaving ---- */
 
-/* One look at a node that leaves; CTL_UNKNOWN: go on waiting, CTL_UNREACHABLE: it does not answer.
- * The node cannot have left before '*earliest'.
+/* Asks how the leave goes, and shows that. The node answers when it is over, or after a while.
+ * Returns CTL_UNKNOWN if the node is leaving, and CTL_OK if it has left.
  */
-static enum ctl_exit look_at_leave(struct ctl *ctl, struct timespec *earliest)
+static enum ctl_exit look_at_leave(struct ctl *ctl)
 {
-	const struct timespec lingered = deadline_after_ms(LEAVE_LINGER_MS);
 	json_t *cluster;
 	enum ctl_exit code = admin_get_quietly(ctl, "/v1/cluster", &cluster);
-	bool is_leaving, is_needed;
+	const char *phase;
 
 	if (code == CTL_UNREACHABLE)
 		return code;
 	if (code != CTL_OK)
-		return command_fail(ctl, code,
+		return command_fail(ctl, CTL_ERROR,
 				    "cannot see how far the node is: run godwitctl cluster status");
-	is_leaving = strncmp(json_text_at(cluster, "cluster.phase"), "le", 2) == 0;
-	is_needed = json_integer_at(cluster, "node.partitions") > 0 ||
-		    json_is_true(json_value_at(cluster, "node.handing_over"));
-	*earliest = is_needed ? lingered : deadline_after_ms(0);
-	if (command_begin_progress(ctl) && is_leaving)
+	phase = json_text_at(cluster, "cluster.phase");
+	code = strcmp(phase, "leaving") == 0 ? CTL_UNKNOWN
+	       : strcmp(phase, "left") == 0  ? CTL_OK
+					     : CTL_NO;
+	if (command_begin_progress(ctl) && code == CTL_UNKNOWN)
 		fprintf(ctl->out, "%u partitions left",
 			(unsigned)json_integer_at(cluster, "node.partitions"));
 	fflush(ctl->out);
+	if (code != CTL_NO && !has_waited(cluster))
+		ctl->pause(ctl, LEAVE_POLL_MS);
 	json_decref(cluster);
-	return is_leaving ? CTL_UNKNOWN
-			  : command_fail(ctl, CTL_NO, "the node stays: leaving was cancelled");
+	return code == CTL_NO ? command_fail(ctl, code, "the node stays: leaving was cancelled")
+			      : code;
 }
 
-/* A busy node may miss one look; one that misses some in a row has ended. */
+/* The leave is over when the node has said that it has left, and then stops answering. */
 static enum ctl_exit wait_for_leave(struct ctl *ctl)
 {
-	struct timespec earliest = deadline_after_ms(0);
-	bool is_early = false;
+	bool has_left = false;
 
-	for (int missed = 0; missed < LEAVE_MISSED_MAX;) {
-		enum ctl_exit code = look_at_leave(ctl, &earliest);
+	ctl->prefers_wait = true;
+	for (int missed = 0; missed < (has_left ? 1 : LEAVE_TRIES);) {
+		enum ctl_exit code;
 
-		if (code != CTL_UNKNOWN && code != CTL_UNREACHABLE)
+		if (missed > 0)
+			ctl->pause(ctl, POLL_MS);
+		code = look_at_leave(ctl);
+		if (code == CTL_NO || code == CTL_ERROR)
 			return code;
+		has_left |= code == CTL_OK;
 		missed = code == CTL_UNREACHABLE ? missed + 1 : 0;
-		if (missed == 1)
-			is_early = deadline_ms_left(&earliest) > 0;
-		ctl->pause(ctl, POLL_MS);
 	}
 	command_begin_progress(ctl);
-	if (is_early)
+	if (!has_left)
 		return command_fail(ctl, CTL_UNKNOWN,
-				    "the node has ended while it still had partitions: start it "
+				    "the node has ended before it said that it had left: start it "
 				    "again, and repeat the command");
 	fputs("left: the node has given everything away and ended\n", ctl->out);
 	return CTL_OK;

@@ -30,8 +30,11 @@
 #define PROPOSALS_PER_PAUSE_MS 128u
 /* Changes of a partition's role in one run. */
 #define STEPS_MAX 3u
-/* After a member's crash, new copies wait so long. Their scans and commits would delay the failover, for which clients wait. */
-#define REPAIR_PAUSE_MS 600u
+/* After a member's crash, new copies wait until the table has its failover and this node
+ * serves what it has taken, but for so long at most.
+ * Their scans and commits would delay the failover, for which clients wait.
+ */
+#define FAILOVER_FIRST_MS_MAX 600u
 /* Requests wait for a hand-over for so long at most; then they are refused. */
 #define PARKING_MS 1000u
 
@@ -388,6 +391,9 @@ static void run_due(struct replica_manager *manager)
 		manager->paused_until_ms =
 			world_now_ms(manager->options.world) + open_count / PROPOSALS_PER_PAUSE_MS;
 	cluster_set_claiming(manager->options.cluster, is_claiming);
+	if (manager->now_ms < manager->repair_at_ms && !is_claiming &&
+	    !cluster_table_names(cluster_owners(manager->options.cluster), manager->crashed_id))
+		manager->repair_at_ms = 0;
 	begun_count = manager->sending_count - count_before;
 	room = placing_room(manager);
 	manager->sending_count = count;
@@ -601,8 +607,10 @@ static void hear(void *context, uint64_t from, const struct note_packet *packet)
 	}
 	if (member_is_end_proven(manager->options.cluster,
 				 membership_find(manager->members, from)) &&
-	    !packet && cluster_table_names(cluster_owners(manager->options.cluster), from))
-		manager->repair_at_ms = manager->now_ms + REPAIR_PAUSE_MS;
+	    !packet && cluster_table_names(cluster_owners(manager->options.cluster), from)) {
+		manager->crashed_id = from;
+		manager->repair_at_ms = manager->now_ms + FAILOVER_FIRST_MS_MAX;
+	}
 	if (!packet)
 		hear_of_table(manager);
 	wake(manager);

@@ -175,7 +175,9 @@ struct replica_manager {
 	uint32_t scanning_count; /* those among them whose scan has not ended */
 	uint32_t role_count;     /* partitions that are not MANAGER_IDLE */
 	uint64_t deposals;
-	uint64_t repair_at_ms; /* No missing copy is begun before. */
+	/* No missing copy is begun before this time, while the table names the crashed member. */
+	uint64_t repair_at_ms;
+	uint64_t crashed_id;
 	struct refill refill;
 	struct spare_room spare;
 	/* The room for writes is judged again at this time. */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/cluster/resize.h"
 #include "controlplane/placement/balance/balance_obstacle.h"
@@ -98,6 +99,51 @@ static void watch(struct planner *planner, uint64_t now_ms)
 	if (members != planner->members)
 		planner->members_since_ms = now_ms;
 	planner->members = members;
+}
+
+/* Whether this node has just created the cluster, and further nodes may be starting with it. */
+static bool is_gathering(const struct planner *planner)
+{
+	const uint32_t expected = cluster_config_of(planner->cluster)->expected;
+
+	return cluster_intent(planner->cluster)->is_founder && !planner->has_settled &&
+	       (expected == 0 || membership_live_count(members_of(planner)) < expected);
+}
+
+/* Decides how long the plan for a change of the members waits for further news. It waits only if
+ * there is a sign of them: a member is away, not yet in the table or restoring, or several are stopping. It also
+ * waits after a member was silent or sick, which may flap, and needs a second to judge its health.
+ */
+static void choose_wait(struct planner *planner, uint64_t now_ms)
+{
+	const struct cluster *cluster = planner->cluster;
+	bool is_missing = false, has_fault = false;
+	uint32_t stopping_count = 0;
+
+	for (uint32_t i = 0; i < membership_index_end(members_of(planner)); i++) {
+		const struct member *member = membership_at(members_of(planner), i);
+
+		if (!member || !member_may_serve_again(member))
+			continue;
+		is_missing |= !member_answers(cluster, member) ||
+			      !cluster_is_planned_with(cluster, member);
+		is_missing |= member->node.health.troubles & NODE_TROUBLE_RESTORING;
+		has_fault |= !member_has_left(member) &&
+			     (member_is_troubled(member) || cluster_gives_way(cluster, member));
+		stopping_count += member_is_leaving(member) && member->node.is_returning;
+	}
+	/* A stop that this node has not seen begin may be that of the whole cluster, known from a file. */
+	planner->has_seen_no_stop |= stopping_count == 0;
+	is_missing |= !planner->has_seen_no_stop;
+	if (!is_missing && now_ms >= planner->members_since_ms + PLANNER_SETTLE_MS) {
+		planner->has_settled = true;
+		planner->follows_fault = false;
+	}
+	planner->follows_fault |= has_fault;
+	if (is_missing || planner->follows_fault || stopping_count > 1 || is_gathering(planner))
+		planner->wait_ms = PLANNER_SETTLE_MS;
+	else
+		planner->wait_ms = stopping_count > 0 ? CLUSTER_STOP_NEWS_MS : 0;
 }
 
 static bool have_members_changed(const struct planner *planner)
@@ -468,9 +514,10 @@ static void plan_by_count(struct planner *planner, uint64_t now_ms)
 	const struct table_plan *last = placement_plan(planner->cluster);
 	uint32_t copies = 1 + cluster_backups_wanted(planner->cluster);
 	bool is_settled = now_ms >= planner->members_since_ms + PLANNER_SETTLE_MS;
+	bool is_known = now_ms >= planner->members_since_ms + planner->wait_ms;
 	bool is_calm = now_ms >= planner->calm_since_ms + CALM_MS;
 	bool shares_are_due = last->requests != last->answered || last->next != 0 ||
-			      (have_members_changed(planner) && is_settled);
+			      (have_members_changed(planner) && is_known);
 	bool tending_is_due = is_settled && now_ms >= planner->tend_at_ms &&
 			      (is_calm || copies != planner->copies) && has_news(planner);
 	struct placement_draft *draft;
@@ -534,6 +581,7 @@ void planner_run(struct planner *planner, uint64_t now_ms)
 	placement_watch_absence(planner->cluster);
 	watch_wait(planner);
 	watch(planner, now_ms);
+	choose_wait(planner, now_ms);
 	if (cluster_raft(planner->cluster)->role != RAFT_LEADER)
 		planner->tend_at_ms = now_ms + LEARN_MS;
 	if (!placement_may_plan(planner->cluster))

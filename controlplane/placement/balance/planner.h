@@ -17,7 +17,7 @@
  * The table has all that a plan depends on, so a new leader goes on where the last one has stopped.
  */
 
-/* Changes that come in so short a time are one: nodes that start together, and news on their way. */
+/* A plan waits at most so long for further changes of the members: see choose_wait(). */
 #define PLANNER_SETTLE_MS 1500u
 
 /* Every member runs one. Its owner sets the first two fields, and zeroes the others. Thread safety: none. */
@@ -29,6 +29,13 @@ struct planner {
 	uint64_t map_stamp; /* and of the map when 'members' was computed */
 	uint64_t members;   /* see struct table_plan */
 	uint64_t members_since_ms;
+	/* The next plan comes so long after 'members_since_ms'. */
+	uint32_t wait_ms;
+	/* The members have once stayed the same for PLANNER_SETTLE_MS. */
+	bool has_settled;
+	/* Since they last did, one was silent or sick. */
+	bool follows_fault;
+	bool has_seen_no_stop; /* At some time, no member was stopping. */
 	/* A stopped member is awaited. */
 	bool is_waiting;
 	uint64_t table_index;

@@ -280,7 +280,6 @@ static void *make_driver(void)
 		.world = &stage.world,
 		.log = &stage.log,
 		.cluster = cluster_daemon_cluster(stage.cluster),
-		.parallel_max = 1,
 	};
 	struct rebalance_driver *driver = NULL;
 

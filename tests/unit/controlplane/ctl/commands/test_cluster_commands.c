@@ -6,9 +6,6 @@
 #include <string.h>
 
 #define JOINING "{\"cluster\": {\"phase\": \"joining\"}}"
-#define LEAVING "{\"cluster\": {\"phase\": \"leaving\"}, \"node\": {\"partitions\": 3}}"
-#define DRAINED "{\"cluster\": {\"phase\": \"leaving\"}, \"node\": {\"partitions\": 0}}"
-#define COPYING "{\"cluster\": {\"phase\": \"leaving\"}, \"node\": {\"handing_over\": true}}"
 #define MEMBER "{\"cluster\": {\"phase\": \"member\", \"alive\": 3}}"
 #define REFUSED "{\"error\": {\"message\": \"this node is in a cluster already\"}}"
 #define PARTITIONS                                                                                 \
@@ -573,12 +570,16 @@ static void join_is_in_doubt_when_the_node_falls_silent_meanwhile(void)
 		"POST /v1/cluster/leave", "{\"cancel\": false}", 200, "{}", 0, 0                   \
 	}
 
-static void leave_waits_until_nobody_answers_any_more(void)
+#define WATCH(status_, phase, answer_, times_)                                                     \
+	LOOK(status_, "{\"cluster\": {\"phase\": \"" phase "\"}, \"has_waited\": true}", answer_,  \
+	     times_)
+
+static void leave_ends_with_the_last_answer_of_the_node(void)
 {
 	static const struct fake_step steps[] = {
 		LEAVE_STEP,
-		LOOK(200, LEAVING, FAKE_REPLY, 2),
-		LOOK(200, DRAINED, FAKE_GONE, 1),
+		WATCH(200, "leaving", FAKE_REPLY, 2),
+		WATCH(200, "left", FAKE_GONE, 1),
 		{ 0 },
 	};
 	struct ctl_run run;
@@ -587,38 +588,29 @@ static void leave_waits_until_nobody_answers_any_more(void)
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
 	CU_ASSERT_STRING_EQUAL(run.out, "left: the node has given everything away and ended\n");
 	CU_ASSERT_STRING_EQUAL(run.err, "");
-	CU_ASSERT_EQUAL(run.paused_ms, 6 * 200); /* three looks, three without an answer */
+	CU_ASSERT_EQUAL(run.paused_ms, 0);
 	ctl_run_fini(&run);
-}
-
-/* If a busy machine delays the second look, the node could have left meanwhile. So the test has several tries. */
-static bool is_crash_told(const char *last_look)
-{
-	const struct fake_step steps[] = { LEAVE_STEP, LOOK(200, last_look, FAKE_GONE, 1), { 0 } };
-	bool is_told = false;
-	struct ctl_run run;
-
-	for (int i = 0; i < 20 && !is_told; i++) {
-		ctl_run_steps(&run, steps, CTL_WORDS("cluster", "leave"));
-		is_told = run.code == CTL_UNKNOWN && strstr(run.err, "still had partitions");
-		ctl_run_fini(&run);
-	}
-	return is_told;
 }
 
 static void leave_does_not_take_a_crash_for_its_end(void)
 {
-	CU_ASSERT(is_crash_told(LEAVING));
-	CU_ASSERT(is_crash_told(COPYING));
+	static const struct fake_step steps[] = { LEAVE_STEP,
+						  WATCH(200, "leaving", FAKE_GONE, 1),
+						  { 0 } };
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("cluster", "leave"));
+	CU_ASSERT_EQUAL(run.code, CTL_UNKNOWN);
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "ended before it said that it had left"));
+	ctl_run_fini(&run);
 }
 
 static void leave_takes_one_look_without_an_answer_for_none(void)
 {
 	static const struct fake_step steps[] = {
 		LEAVE_STEP,
-		LOOK(0, NULL, FAKE_CLOSE, 2),
-		LOOK(200, DRAINED, FAKE_REPLY, 1),
-		LOOK(0, NULL, FAKE_CLOSE, 3),
+		WATCH(0, "", FAKE_CLOSE, 2),
+		WATCH(200, "left", FAKE_GONE, 1),
 		{ 0 },
 	};
 	struct ctl_run run;
@@ -632,7 +624,7 @@ static void leave_tells_when_the_node_stays_or_does_not_tell(void)
 {
 	static const struct fake_step cancelled[] = {
 		LEAVE_STEP,
-		LOOK(200, MEMBER, FAKE_REPLY, 1),
+		WATCH(200, "member", FAKE_REPLY, 1),
 		{ 0 },
 	};
 	static const struct fake_step refused[] = {
@@ -857,7 +849,7 @@ int main(void)
 		UNIT_TEST(join_waits_until_the_node_is_a_member),
 		UNIT_TEST(join_tells_why_it_was_refused_and_when_it_takes_too_long),
 		UNIT_TEST(join_is_in_doubt_when_the_node_falls_silent_meanwhile),
-		UNIT_TEST(leave_waits_until_nobody_answers_any_more),
+		UNIT_TEST(leave_ends_with_the_last_answer_of_the_node),
 		UNIT_TEST(leave_does_not_take_a_crash_for_its_end),
 		UNIT_TEST(leave_takes_one_look_without_an_answer_for_none),
 		UNIT_TEST(leave_tells_when_the_node_stays_or_does_not_tell),

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The control thread's offers of its CPU, on a clock of microseconds. */
-#include "controlplane/migration/give_way.h"
+#include "controlplane/util/give_way.h"
 
 #include <unistd.h>
 

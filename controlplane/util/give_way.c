@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Makes the offers of give_way.h by sched_yield(). */
-#include "controlplane/migration/give_way.h"
+#include "controlplane/util/give_way.h"
 
 #include <sched.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* How a thread copies in idle time: after each batch it offers its CPU to whoever else wants it. */
-#ifndef CONTROLPLANE_MIGRATION_GIVE_WAY_H
-#define CONTROLPLANE_MIGRATION_GIVE_WAY_H
+#ifndef CONTROLPLANE_UTIL_GIVE_WAY_H
+#define CONTROLPLANE_UTIL_GIVE_WAY_H
 
 #include <stdbool.h>
 #include <stdint.h>
