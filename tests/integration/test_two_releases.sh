@@ -345,6 +345,7 @@ test_a_cache_of_init_downgrades_under_load() {
 	store_sizes a
 	use_release "$LAST_RELEASE"
 	checked_load_start 3000
+	sed -i 's/order: memcached_key/order: key/' "$WORK"/{secrets,a,b,c}/godwitd.yaml
 	for node in c b a; do
 		node_stop $node
 		GODWITD=$OLD_GODWITD production_start $node
