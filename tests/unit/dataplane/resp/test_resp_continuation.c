@@ -91,7 +91,9 @@ static void a_continuation_is_not_answered_before_its_lead(void)
 	end(story);
 }
 
-/* The owner cannot append to a large value, so the front does that by further operations. */
+/* The owner cannot append to a large value, so the front does that by further operations. And it
+ * puts off all that follows a command which it has refused.
+ */
 static void a_continuation_waits_for_an_unfinished_command(void)
 {
 	for (uint32_t worker_count = 1; worker_count <= 3; worker_count++) {
@@ -102,6 +104,11 @@ static void a_continuation_waits_for_an_unfinished_command(void)
 		give_text(story, "APPEND {t}large 7\n");
 		sprintf(expected, ":20001 %s+OK $1 1 ", give_increments(story, 100));
 		check_soon(story, "SET {t}large 1\nGET {t}large\n", expected);
+		check(story, "SET {t}text x\nDEL {t}n\n", "+OK :1 ");
+		give_text(story, "INCR {t}text\n");
+		sprintf(expected, "-ERR value is not an integer or out of range %s",
+			give_increments(story, 100));
+		check_soon(story, "", expected);
 		end(story);
 	}
 }
@@ -112,9 +119,9 @@ static enum unit_fate lose_first_write(struct unit_cluster *, uint32_t, uint32_t
 	return memmem(frame, size, "{t}first", 8) ? UNIT_LOSE : UNIT_DELIVER;
 }
 
-static void a_continuation_does_not_pass_its_lead_in_a_move(void)
+static void move_under_a_series(uint32_t worker_count)
 {
-	struct story *story = begin_at_owner(1);
+	struct story *story = begin_at_owner(worker_count);
 	char expected[1024];
 	size_t done = 0;
 
@@ -130,6 +137,13 @@ static void a_continuation_does_not_pass_its_lead_in_a_move(void)
 	story->cluster.decide = nullptr;
 	check_soon(story, "", expected);
 	end(story);
+}
+
+/* With several workers, the series is still in a mailbox when the partition moves. */
+static void a_continuation_does_not_pass_its_lead_in_a_move(void)
+{
+	for (uint32_t worker_count = 1; worker_count <= 4; worker_count++)
+		move_under_a_series(worker_count);
 }
 
 int main(void)
