@@ -511,28 +511,33 @@ static enum ctl_exit look_at_leave(struct ctl *ctl)
 			      : code;
 }
 
-/* The leave is over when the node has said that it has left, and then stops answering. */
+/* The leave is over when the node has said that it has left, and then stops answering. While it
+ * writes its files it refuses questions, and its port is closed for a moment before that.
+ */
 static enum ctl_exit wait_for_leave(struct ctl *ctl)
 {
 	bool has_left = false;
 
 	ctl->prefers_wait = true;
-	for (int missed = 0; missed < (has_left ? 1 : LEAVE_TRIES);) {
+	for (int missed = 0; missed < (has_left ? 2 : LEAVE_TRIES);) {
 		enum ctl_exit code;
 
 		if (missed > 0)
-			ctl->pause(ctl, POLL_MS);
+			ctl->pause(ctl, has_left ? LEAVE_POLL_MS : POLL_MS);
 		code = look_at_leave(ctl);
 		if (code == CTL_NO || code == CTL_ERROR)
 			return code;
 		has_left |= code == CTL_OK;
-		missed = code == CTL_UNREACHABLE ? missed + 1 : 0;
+		if (code != CTL_UNREACHABLE)
+			missed = 0;
+		else
+			missed = has_left && ctl->has_admin_answered ? 1 : missed + 1;
 	}
 	command_begin_progress(ctl);
 	if (!has_left)
 		return command_fail(ctl, CTL_UNKNOWN,
 				    "the node has ended before it said that it had left: start it "
-				    "again, and repeat the command");
+				    "again, and it goes on leaving by itself");
 	fputs("left: the node has given everything away and ended\n", ctl->out);
 	return CTL_OK;
 }

@@ -579,7 +579,11 @@ static void leave_ends_with_the_last_answer_of_the_node(void)
 	static const struct fake_step steps[] = {
 		LEAVE_STEP,
 		WATCH(200, "leaving", FAKE_REPLY, 2),
-		WATCH(200, "left", FAKE_GONE, 1),
+		WATCH(200, "left", FAKE_REPLY, 1),
+		LOOK(503, "{\"error\": {\"message\": \"busy\", \"phase\": \"stopping\"}}",
+		     FAKE_REPLY, 3),
+		LOOK(503, "{\"error\": {\"message\": \"busy\", \"phase\": \"stopping\"}}",
+		     FAKE_GONE, 1),
 		{ 0 },
 	};
 	struct ctl_run run;
@@ -588,7 +592,8 @@ static void leave_ends_with_the_last_answer_of_the_node(void)
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
 	CU_ASSERT_STRING_EQUAL(run.out, "left: the node has given everything away and ended\n");
 	CU_ASSERT_STRING_EQUAL(run.err, "");
-	CU_ASSERT_EQUAL(run.paused_ms, 0);
+	CU_ASSERT_EQUAL(run.paused_ms,
+			4 * 40); /* It pauses only while the node writes its files. */
 	ctl_run_fini(&run);
 }
 
