@@ -22,7 +22,7 @@ struct cluster_daemon_options {
 	bool (*set_routes)(void *context, struct route_table *table);
 	void (*serve_until)(void *context, uint64_t until_ms); /* as cluster_host.serve_until() */
 	struct dataplane *dataplane;                           /* gets the clocks; may be NULL */
-	uint64_t (*count_requests)(void *context); /* as cluster_host.count_requests() */
+	struct client_activity (*read_clients)(void *context); /* as cluster_host.read_clients() */
 	/* This is called from the loop when cluster_turn() reports news. It may be NULL. */
 	void (*follow_news)(void *context);
 	/* The process has to end; called once, from the loop. */

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/daemon/host/dataplane_options.h"
@@ -56,6 +57,7 @@ static int open_snapshot(struct daemon *daemon, char *error)
 static void close_snapshot(struct daemon *daemon)
 {
 	snapshot_daemon_destroy(daemon->snapshots);
+	daemon->snapshots = NULL;
 }
 
 static int convert_snapshot(struct daemon *daemon, char *error)
@@ -197,15 +199,20 @@ static void end_by_cluster(void *context, enum cluster_end why)
 	control_loop_end(daemon->loop);
 }
 
-static uint64_t count_requests(void *context)
+static struct client_activity read_clients(void *context)
 {
 	const struct daemon *daemon = context;
+	const struct front_node *node = front_daemon_node(daemon->front);
+	struct client_activity clients = {};
 	uint64_t resp[FRONT_SUM_COUNT];
 	struct core_counters counters;
 
 	dataplane_counters(daemon->dataplane, &counters);
 	front_daemon_resp_counters(daemon->front, resp);
-	return core_counters_asked(&counters) + resp[RESP_COUNT_REDIRECTIONS];
+	clients.request_count = core_counters_asked(&counters) + resp[RESP_COUNT_REDIRECTIONS];
+	for (uint32_t i = 0; node && i < node->front_count; i++)
+		clients.gap_ms = MAX(clients.gap_ms, front_read_gap_ms(node->fronts[i]));
+	return clients;
 }
 
 /* The loop also runs while modules start and stop. */
@@ -236,7 +243,7 @@ static int start_cluster(struct daemon *daemon, char *error)
 		.set_routes = set_routes,
 		.serve_until = serve_until,
 		.dataplane = daemon->dataplane,
-		.count_requests = count_requests,
+		.read_clients = read_clients,
 		.follow_news = follow_news,
 		.end = end_by_cluster,
 		.context = daemon
@@ -316,6 +323,7 @@ static int start_front(struct daemon *daemon, char *error)
 static void stop_front(struct daemon *daemon)
 {
 	front_daemon_destroy(daemon->front);
+	daemon->front = NULL; /* The cluster still asks for the clients. */
 }
 
 static int start_workers(struct daemon *daemon, char *error)
@@ -340,7 +348,8 @@ static void stop_workers(struct daemon *daemon)
 
 const struct module module_loop = { "control", start_loop, stop_loop };
 const struct module module_snapshot_file = { "snapshot", open_snapshot, close_snapshot };
-const struct module module_snapshot_conversion = { "snapshot", convert_snapshot, NULL };
+/* The file is unlocked before the stand-in falls silent, because the next process may start then. */
+const struct module module_snapshot_conversion = { "snapshot", convert_snapshot, close_snapshot };
 const struct module module_dpdk = { "dpdk", start_dpdk, stop_dpdk };
 const struct module module_secrets = { "secrets", open_secrets, close_secrets };
 const struct module module_dataplane = { "dataplane", start_dataplane, stop_dataplane };

@@ -5,7 +5,6 @@
 
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
-#include "controlplane/join/client_watch.h"
 #include "controlplane/join/cluster_door.h"
 #include "controlplane/join/join_policy.h"
 #include "controlplane/join/stop_progress.h"
@@ -22,6 +21,8 @@ struct cluster_leaving {
 	uint64_t vote_until_ms;
 	/* The node has had nothing left to hand over since this time. It is 0 until then. */
 	uint64_t drained_ms;
+	/* This has the latest count of requests, and the longest gap while the node had partitions. */
+	struct client_activity clients;
 	/* The clients count as gone at this time, unless they send more requests. */
 	uint64_t quiet_at_ms;
 	uint64_t goodbye_until_ms;
@@ -136,7 +137,6 @@ struct join {
 	struct first_table first_table;
 	struct old_state old_state;
 	struct cluster_leaving leaving;
-	struct client_watch clients;
 	bool is_claiming; /* See cluster_set_claiming(). */
 	struct cluster_orders orders;
 	/* A member's state has shown that this process runs on a retired host: see retirement.h. */

@@ -21,14 +21,22 @@
 /* Members accept no requests from a node that has left, so its clients must go elsewhere first. For
  * FOLLOW_MS after the hand-over, clients learn the new owners from the answers. For TURN_AWAY_MS
  * more, the node turns the remaining clients away, so that they look for another node. Both steps
- * end as soon as the clients have gone: see client_watch.h.
+ * end as soon as the clients have gone.
  */
 #define FOLLOW_MS 200u
 #define TURN_AWAY_MS 300u
-/* This replaces FOLLOW_MS at a node with a port for Redis' cluster clients. Their redirections
+/* This replaces FOLLOW_MS at a node that has Redis' cluster clients. Their redirections
  * may take RESP_REDIRECT_AFTER_MS to begin, and redis-py reads the map again only after ten of them.
  */
 #define FOLLOW_REDIRECTIONS_MS 5000u
+/* Clients have gone when all have been silent for FOLLOW_MS, and for as long as the slowest cluster
+ * client needs for this many requests.
+ */
+#define SILENT_REQUESTS 10u
+/* A member that stopped at most so long before this node may belong to the same shutdown. */
+#define SAME_SHUTDOWN_MS 10000u
+/* A cache waits so long for such a member, in case it only restarts. */
+#define RESTART_MS 3000u
 /* A node that has left ends when a member has confirmed that news or gossip has spread it, and its
  * file of votes has it. It waits for so long at most.
  */
@@ -87,6 +95,10 @@ static bool may_become_taker(const struct cluster *cluster, const struct member 
 	if (member_is_unreached(member))
 		return !(cluster_config_of(cluster)->has_snapshots && was_away &&
 			 leaving->saw_majority);
+	if (cluster_config_is_cache(cluster_config_of(cluster)) &&
+	    member->since_ms + SAME_SHUTDOWN_MS >= leaving->told_ms &&
+	    cluster_now(cluster) >= leaving->told_ms + RESTART_MS)
+		return false;
 	return member_may_serve_again(member) && was_away &&
 	       !cluster_config_of(cluster)->has_snapshots;
 }
@@ -117,10 +129,9 @@ static bool may_have_last_copies(const struct cluster *cluster)
 static uint64_t follow_ms_of(const struct cluster *cluster)
 {
 	const struct cluster_leaving *leaving = &join_of(cluster)->leaving;
-	const struct client_endpoint *endpoints = cluster_self(cluster)->endpoints;
 	uint64_t ms = FOLLOW_REDIRECTIONS_MS;
 
-	if (endpoints[CLIENT_IN_CLEAR].port == 0 && endpoints[CLIENT_WITH_TLS].port == 0)
+	if (leaving->clients.gap_ms == 0)
 		return FOLLOW_MS;
 	if (cluster_intent(cluster)->is_stopping && leaving->stop_at_ms > leaving->drained_ms)
 		ms = RTE_MIN(ms, (leaving->stop_at_ms - leaving->drained_ms) / 2);
@@ -129,16 +140,20 @@ static uint64_t follow_ms_of(const struct cluster *cluster)
 
 void cluster_tick_clients(struct cluster *cluster)
 {
-	struct join *join = join_of(cluster);
-	struct request_sample now = { .at_ms = cluster_now(cluster) };
+	struct cluster_leaving *leaving = &join_of(cluster)->leaving;
+	struct client_activity now;
 
-	if (!cluster_is_leaving(cluster) && !client_watch_is_due(&join->clients, now.at_ms))
+	if (!cluster_is_leaving(cluster))
 		return;
-	now.count = cluster_count_requests(cluster);
-	if (cluster_is_leaving(cluster))
-		join->leaving.quiet_at_ms = client_watch_leave(&join->clients, now);
-	else
-		client_watch_stay(&join->clients, now);
+	now = cluster_read_clients(cluster);
+	/* After the hand-over, a client that has followed would look like a slow one. */
+	if (owned_count(cluster) > 0 || leaving->clients.gap_ms == 0)
+		leaving->clients.gap_ms = RTE_MAX(leaving->clients.gap_ms, now.gap_ms);
+	if (leaving->quiet_at_ms == 0 || now.request_count != leaving->clients.request_count)
+		leaving->quiet_at_ms =
+			cluster_now(cluster) +
+			RTE_MAX(SILENT_REQUESTS * leaving->clients.gap_ms, FOLLOW_MS);
+	leaving->clients.request_count = now.request_count;
 }
 
 uint64_t cluster_leaving_due_ms(const struct cluster *cluster)
@@ -340,12 +355,19 @@ static void wait_for_goodbye(struct cluster *cluster)
 
 /* ---- a process that is told to stop ---- */
 
+static bool is_present(const struct cluster *, const struct member *member)
+{
+	return member_is_present(member);
+}
+
 /* Says why this node cannot hand over at present. Returns NULL if it can. */
 static const char *find_obstacle(const struct cluster *cluster)
 {
 	if (!cluster_has_lease(cluster))
 		return "this node sees no majority of the voters";
 	if (owned_count(cluster) > 0 && !find_member(cluster, is_taker))
+		return "no other member can take them";
+	if (cluster_intent(cluster)->is_keeping && !find_member(cluster, is_present))
 		return "no other member can take them";
 	return NULL;
 }

@@ -443,6 +443,12 @@ int front_listen(struct front *front, int fd, uint32_t dialect, bool is_tls);
  */
 void front_read_clients(const struct front *front, struct front_client *clients);
 
+/* Returns the mean time between two requests of the slowest connection that follows redirections,
+ * by the last census. An idle one counts as 1 ms, and a new one as FRONT_CENSUS_MS. Returns 0 if
+ * there is none. Any thread may call it.
+ */
+uint32_t front_read_gap_ms(const struct front *front);
+
 /* Returns "on" if all fronts use io_uring, "unavailable" if the kernel has refused it, or "off".
  * Accepts NULL. Any thread may call it.
  */

@@ -175,6 +175,8 @@ struct front_dialect {
 	 * a second form of a protocol, which has listeners of its own.
 	 */
 	uint32_t variant;
+	/* Its clients keep a map of the cluster, which they correct after redirections. */
+	bool redirects;
 	/* This error is sent to a connection beyond the node's limit. */
 	const char *too_many;
 	/* This error is sent to a new connection while the node is cut off from its cluster. */

@@ -184,6 +184,10 @@ struct front {
 	uint64_t changed_ms;
 	/* The published list of the busiest clients covers a period that began at this time. */
 	uint64_t shown_since_ms;
+	/* These are the values for front_read_gap_ms() from the current census and the last one.
+	 * Access to the latter is atomic.
+	 */
+	uint32_t gap_ms, shown_gap_ms;
 	uint32_t listener_count;
 	int listeners[LISTENERS_MAX];
 	/* These are the epoll data of the listeners whose clients wait until there is memory. */

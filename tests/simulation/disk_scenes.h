@@ -8,7 +8,7 @@
 /* Until the copies are made, and the saves that follow a start. The disks are fast. */
 static inline void prepare(struct sim *sim)
 {
-	for (uint32_t i = 0; i < sim->node_count; i++)
+	for (uint32_t i = 0; i < sim->node_count && sim->servers[i].disk; i++)
 		sim->servers[i].disk->ticks_max = 0;
 	sim_run_for(sim, 3 * SECOND_US, NULL);
 }

@@ -237,9 +237,10 @@ QUIET_SCENE(who_leaves_and_is_told_to_stop_has_its_time, .node_count = 3)
 	CU_ASSERT_TRUE(has_ended(sim, 0));
 }
 
-static uint64_t count_steady_requests(void *context)
+static struct client_activity read_steady_clients(void *context)
 {
-	return ((const struct sim_node *)context)->now_us;
+	return (struct client_activity){ .request_count =
+						 ((const struct sim_node *)context)->now_us };
 }
 
 /* Those that are sent away had forwarded requests under way, which the others answer only to
@@ -250,7 +251,7 @@ QUIET_SCENE(clients_are_sent_away_before_the_others_forget_the_node, .node_count
 	char error[CLUSTER_ERROR_SIZE];
 
 	take_charge(sim);
-	cluster_at(sim, 1)->options.host.count_requests = count_steady_requests;
+	cluster_at(sim, 1)->options.host.read_clients = read_steady_clients;
 	CU_ASSERT_EQUAL(cluster_leave(cluster_at(sim, 1), true, error), 0);
 	run_ms(sim, 100);
 	CU_ASSERT_FALSE(turns_away(sim, 1));

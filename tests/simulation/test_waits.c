@@ -44,6 +44,9 @@ RESTART_SCENE(a_plan_comes_at_once_if_all_members_answer, .copies = 2)
 {
 	const uint32_t before = plan_number(sim);
 
+	/* The next periodic tick is as far away as it can be. */
+	run_ms(sim, CLUSTER_TICK_MS + 1 -
+			    cluster_now(cluster_at(sim, find_leader(sim))) % CLUSTER_TICK_MS);
 	leave(sim, find_follower(sim, SIM_NODE_MAX));
 	RUN_UNTIL(sim, 40, plan_number(sim) != before);
 }
@@ -88,33 +91,78 @@ RESTART_SCENE(a_member_that_was_silent_waits_for_its_plan, .copies = 2)
 	RUN_UNTIL(sim, 1500, plan_number(sim) != before);
 }
 
+/* ---- stops ---- */
+
+static bool have_all_ended(const struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (node_at(sim, i))
+			return false;
+	}
+	return true;
+}
+
+static void stop_cache_in_turn(struct sim *sim)
+{
+	let_clients_rest(sim);
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		CU_ASSERT(sim_tell_to_stop(sim, i, HANDOVER_MS));
+		run_ms(sim, 2000);
+	}
+	CU_ASSERT_FALSE(have_all_ended(sim));
+	RUN_UNTIL(sim, 1500, have_all_ended(sim));
+}
+
+static void the_last_node_of_a_cache_waits_briefly_for_a_restart(void)
+{
+	play(stop_cache_in_turn, (struct sim_options){ .node_count = 3,
+						       .partition_count = 8,
+						       .is_cache = true,
+						       .keeps_votes = true });
+}
+
+/* The first node has handed its partitions over, and keeps replicas for nodes that then end. */
+RESTART_SCENE(a_node_keeps_no_replicas_for_members_that_have_ended, .copies = 2, .node_count = 5)
+{
+	CU_ASSERT(sim_tell_to_stop(sim, 0, HANDOVER_MS));
+	RUN_UNTIL(sim, 1000,
+		  cluster_table_count_owned(cluster_owners(cluster_at(sim, 0)), sim_node_id(0)) ==
+			  0);
+	CU_ASSERT_FATAL(cluster_intent(cluster_at(sim, 0))->is_keeping);
+	for (uint32_t i = 1; i < sim->node_count; i++) {
+		cluster_say_goodbye(cluster_at(sim, i));
+		sim_crash_node(sim, i);
+	}
+	RUN_UNTIL(sim, 2500, have_all_ended(sim));
+}
+
 /* ---- leaves ---- */
 
 RESTART_SCENE(a_leave_without_clients_waits_for_no_timer, .copies = 2)
 {
 	let_clients_rest(sim);
-	run_ms(sim, 2 * CLIENT_QUIET_MS_MAX + 200);
+	run_ms(sim, 1000);
 	leave(sim, 3);
 	RUN_UNTIL(sim, 450, has_a_node_left(sim));
 	CU_ASSERT(is_all_saved(sim));
 }
 
-static uint64_t request_interval_us;
+static uint32_t request_interval_ms;
 
-static uint64_t count_endless_requests(void *context)
+static struct client_activity read_endless_client(void *context)
 {
-	return ((const struct sim_node *)context)->now_us / request_interval_us;
+	const struct sim_node *node = context;
+
+	return (struct client_activity){ .request_count = node->now_us / MS / request_interval_ms,
+					 .gap_ms = request_interval_ms };
 }
 
 /* The client sends a request at this interval, and never reads the map again. */
-static void leave_with_one_client(struct sim *sim, uint64_t interval_us)
+static void leave_with_one_client(struct sim *sim, uint32_t interval_ms)
 {
-	const struct client_endpoint endpoints[2] = { [CLIENT_IN_CLEAR] = { .port = 7379 } };
-
-	request_interval_us = interval_us;
-	cluster_announce_endpoints(cluster_at(sim, 3), endpoints);
-	cluster_at(sim, 3)->options.host.count_requests = count_endless_requests;
-	run_ms(sim, 2 * CLIENT_QUIET_MS_MAX + 200);
+	request_interval_ms = interval_ms;
+	cluster_at(sim, 3)->options.host.read_clients = read_endless_client;
+	run_ms(sim, 1000);
 	leave(sim, 3);
 	run_ms(sim, 5000);
 	CU_ASSERT_FALSE(has_a_node_left(sim));
@@ -123,12 +171,12 @@ static void leave_with_one_client(struct sim *sim, uint64_t interval_us)
 
 RESTART_SCENE(a_busy_client_keeps_its_time_to_follow, .copies = 2)
 {
-	leave_with_one_client(sim, MS);
+	leave_with_one_client(sim, 1);
 }
 
 RESTART_SCENE(a_slow_client_keeps_its_time_to_follow, .copies = 2)
 {
-	leave_with_one_client(sim, 450 * MS);
+	leave_with_one_client(sim, 450);
 }
 
 static void lose_datagram(void *, const struct node_address *, const uint8_t *, size_t)
@@ -163,7 +211,7 @@ RESTART_SCENE(a_node_that_has_left_waits_to_tell_its_operator, .copies = 2)
 	bool is_answered = false;
 
 	let_clients_rest(sim);
-	run_ms(sim, 2 * CLIENT_QUIET_MS_MAX + 200);
+	run_ms(sim, 1000);
 	leave(sim, 3);
 	cluster_await_order(cluster, &(struct cluster_order){ .kind = CLUSTER_ORDER_LEAVE },
 			    note_answer, &is_answered);
@@ -259,6 +307,8 @@ int main(void)
 		UNIT_TEST(nodes_that_stop_together_cause_no_plan),
 		UNIT_TEST(a_plan_waits_while_a_member_is_missing),
 		UNIT_TEST(a_member_that_was_silent_waits_for_its_plan),
+		UNIT_TEST(the_last_node_of_a_cache_waits_briefly_for_a_restart),
+		UNIT_TEST(a_node_keeps_no_replicas_for_members_that_have_ended),
 		UNIT_TEST(a_leave_without_clients_waits_for_no_timer),
 		UNIT_TEST(a_busy_client_keeps_its_time_to_follow),
 		UNIT_TEST(a_slow_client_keeps_its_time_to_follow),

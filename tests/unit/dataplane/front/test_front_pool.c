@@ -394,6 +394,26 @@ static void the_census_adds_up_the_connections_of_a_client(void)
 	close_front();
 }
 
+static void the_census_finds_a_slow_cluster_client_beside_a_busy_one(void)
+{
+	open_front(1);
+	take_turns(1);
+	crowd(&resp_dialect, 1, "PING\n", 2);
+	CU_ASSERT_EQUAL(front_read_gap_ms(front), 0);
+	crowd(&resp_cluster_dialect, 1, "PING\n", 500);
+	crowd(&resp_cluster_dialect, 1, "PING\n", 5);
+	CU_ASSERT_EQUAL(front_read_gap_ms(front), FRONT_CENSUS_MS);
+	take_turns(FRONT_CENSUS_MS);
+	CU_ASSERT_EQUAL(front_read_gap_ms(front), FRONT_CENSUS_MS / 5);
+	take_turns(FRONT_CENSUS_MS);
+	CU_ASSERT_EQUAL(front_read_gap_ms(front), 1);
+	while (front->open.oldest)
+		front_connection_lose(front, front->open.oldest);
+	take_turns(FRONT_CENSUS_MS);
+	CU_ASSERT_EQUAL(front_read_gap_ms(front), 0);
+	close_front();
+}
+
 static void waiting_transactions_leave_room_for_a_small_one(void)
 {
 	open_front(1);
@@ -590,6 +610,7 @@ int main(void)
 		UNIT_TEST(scripts_of_a_client_that_has_left_do_not_run),
 		UNIT_TEST(a_node_without_a_lease_closes_its_connections),
 		UNIT_TEST(the_census_adds_up_the_connections_of_a_client),
+		UNIT_TEST(the_census_finds_a_slow_cluster_client_beside_a_busy_one),
 		UNIT_TEST(waiting_transactions_leave_room_for_a_small_one),
 		UNIT_TEST(walks_wait_apart_from_writes),
 		UNIT_TEST(a_pipeline_that_can_never_be_read_whole_is_closed),
