@@ -18,8 +18,6 @@
 #define BLOCK_SPAN ((size_t)SNAPSHOT_ROOM_BEFORE + BLOCK_SIZE + SNAPSHOT_ROOM_BEHIND)
 /* A thread that has company gathers so many blocks, so it can scan while another one waits for the disk. */
 #define GATHERED_MAX 16u
-/* So many bytes are scanned between two pauses, in some 50 microseconds. */
-#define SLICE_SIZE (32u << 10)
 /* Under node.memory_max, a thread counts as so many bytes of buffers. Small nodes have one thread. */
 #define SCANNER_BYTES ((uint64_t)16 << 20)
 
@@ -39,7 +37,7 @@ struct scanner {
 	uint32_t number;
 	struct snapshot_job job;
 	struct cpu_look look;
-	struct snapshot_buffer buffer; /* holds the gathered blocks, or one large value */
+	struct snapshot_buffer buffer; /* holds the gathered blocks and large values */
 	uint32_t gathered;
 	struct snapshot_section sections[GATHERED_MAX];
 };
@@ -121,12 +119,16 @@ static void append_gathered(struct scanner *scanner)
 {
 	struct team *team = scanner->team;
 
-	for (uint32_t i = 0; i < scanner->gathered; i++) {
+	for (uint32_t i = 0; i < scanner->gathered;) {
 		give_way(scanner);
 		pthread_mutex_lock(&team->file_lock);
-		if (goes_on(team))
-			note_result(team, snapshot_items_append(team->items, &scanner->sections[i],
-								contents_of(scanner, i)));
+		for (size_t size = 0; i < scanner->gathered && size < SNAPSHOT_SLICE_SIZE; i++) {
+			size += scanner->sections[i].size;
+			if (goes_on(team))
+				note_result(team, snapshot_items_append(team->items,
+									&scanner->sections[i],
+									contents_of(scanner, i)));
+		}
 		pthread_mutex_unlock(&team->file_lock);
 	}
 	scanner->gathered = 0;
@@ -140,18 +142,20 @@ static uint64_t item_ms(const struct scanner *scanner)
 	return snapshot_shift_time(options->saved_ms, -options->clock.calendar_ahead_ms);
 }
 
-/* Each large value is a section of its own. */
+/* Each large value is a section of its own. One that is longer than a slice may not fit the
+ * place of a block, so it is written at once.
+ */
 static void save_large(struct scanner *scanner, struct snapshot_scan *scan)
 {
-	int64_t size;
+	const size_t offset = scanner->gathered * BLOCK_SPAN + SNAPSHOT_ROOM_BEFORE;
+	const int64_t size = snapshot_scan_large(scan, item_ms(scanner), offset, &scanner->buffer);
 
-	append_gathered(scanner);
-	size = snapshot_scan_large(scan, item_ms(scanner), SNAPSHOT_ROOM_BEFORE, &scanner->buffer);
 	if (size < 0)
 		note_result(scanner->team, (int)size);
 	else
 		gather(scanner, scan, (size_t)size, size > 0);
-	append_gathered(scanner);
+	if (size > SNAPSHOT_SLICE_SIZE || scanner->gathered == scanner->team->gathered_max)
+		append_gathered(scanner);
 }
 
 static void save_block(struct scanner *scanner, struct snapshot_scan *scan)
@@ -164,7 +168,7 @@ static void save_block(struct scanner *scanner, struct snapshot_scan *scan)
 	       scan->large_count == 0 && goes_on(scanner->team)) {
 		give_way(scanner);
 		size += snapshot_scan_next(scan, item_ms(scanner), contents + size,
-					   MIN(BLOCK_SIZE - size, SLICE_SIZE), &count);
+					   MIN(BLOCK_SIZE - size, SNAPSHOT_SLICE_SIZE), &count);
 	}
 	gather(scanner, scan, size, count);
 	if (scanner->gathered == scanner->team->gathered_max)

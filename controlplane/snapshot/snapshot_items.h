@@ -33,6 +33,9 @@ int snapshot_items_save(struct snapshot_items *items, struct reader *reader);
 int snapshot_items_append(struct snapshot_items *items, struct snapshot_section *section,
 			  uint8_t *contents);
 
+/* So many bytes are scanned or written between two pauses, in some 50 microseconds. */
+#define SNAPSHOT_SLICE_SIZE (32u << 10)
+
 /* Tells whether the thread with this number, from 0, must pause after each slice of its work because requests need its CPU. */
 bool snapshot_items_must_pause(const struct snapshot_items *items, struct cpu_look *look,
 			       uint32_t thread);

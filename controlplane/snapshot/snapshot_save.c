@@ -27,6 +27,7 @@ struct snapshot_save {
 	/* the job's, while one runs */
 	struct snapshot_buffer block;
 	struct cpu_look look;
+	size_t copied_size; /* It counts the bytes since the last pause. */
 	struct snapshot_result result;
 	uint8_t *cluster;
 	uint32_t cluster_size;
@@ -58,8 +59,12 @@ static int copy_section(struct snapshot_save *save, struct snapshot_section *sec
 				  SNAPSHOT_ROOM_BEFORE + section->size + SNAPSHOT_ROOM_BEHIND))
 		return -ENOMEM;
 	memcpy(contents_of(save), contents, section->size);
-	if (snapshot_items_must_pause(&save->items, &save->look, 0))
-		snapshot_job_pause();
+	save->copied_size += section->size;
+	if (save->copied_size >= SNAPSHOT_SLICE_SIZE) {
+		save->copied_size = 0;
+		if (snapshot_items_must_pause(&save->items, &save->look, 0))
+			snapshot_job_pause();
+	}
 	return is_cancelled(save) ? -ECANCELED : append(save, section);
 }
 

@@ -107,6 +107,11 @@ static int hurry_disk(struct file_writer *writer)
 	return 0;
 }
 
+bool file_writer_would_buffer(const struct file_writer *writer, size_t size)
+{
+	return writer->chunk && writer->size - writer->given + size < CHUNK_SIZE;
+}
+
 int file_writer_append(struct file_writer *writer, const uint8_t *bytes, size_t size)
 {
 	int result = 0;

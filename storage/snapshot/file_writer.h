@@ -33,6 +33,9 @@ void file_writer_abort(struct file_writer *writer);
 /* pwrite() until all is written. */
 int file_write_at(int fd, uint64_t at, const uint8_t *bytes, size_t size);
 
+/* Whether an append of so many bytes only goes to the writer's buffer. */
+bool file_writer_would_buffer(const struct file_writer *writer, size_t size);
+
 /* Bytes that the file has by now. */
 static inline uint64_t file_writer_written(const struct file_writer *writer)
 {

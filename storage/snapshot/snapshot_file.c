@@ -578,7 +578,9 @@ int snapshot_file_append(struct snapshot_file *file, struct snapshot_section *se
 	section->file = file->id;
 	memset(contents + section->size, 0, SNAPSHOT_ROOM_BEHIND);
 	snapshot_section_seal(contents - SNAPSHOT_SECTION_HEAD_SIZE, section, contents);
-	result = check_size(file, file_writer_written(&file->writer));
+	result = file_writer_would_buffer(&file->writer, (size_t)span)
+			 ? 0
+			 : check_size(file, file_writer_written(&file->writer));
 	if (result != 0)
 		return result;
 	return file_writer_append(&file->writer, contents - SNAPSHOT_SECTION_HEAD_SIZE,
