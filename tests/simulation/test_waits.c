@@ -248,7 +248,8 @@ RESTART_SCENE(a_node_saves_once_as_soon_as_its_share_has_come, .copies = 2)
 
 static bool does_table_name(const struct sim *sim, uint32_t at, uint32_t index)
 {
-	return cluster_table_names(cluster_owners(cluster_at(sim, at)), sim_node_id(index));
+	return node_at(sim, at) &&
+	       cluster_table_names(cluster_owners(cluster_at(sim, at)), sim_node_id(index));
 }
 
 RESTART_SCENE(a_repair_begins_when_the_table_has_the_failover, .copies = 2)

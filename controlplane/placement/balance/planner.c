@@ -110,6 +110,23 @@ static bool is_gathering(const struct planner *planner)
 	       (expected == 0 || membership_live_count(members_of(planner)) < expected);
 }
 
+static bool have_members_changed(const struct planner *planner)
+{
+	return planner->members != placement_plan(planner->cluster)->members;
+}
+
+/* A plan cannot take a moving partition home, and would give the returning node another one. */
+static bool has_open_detour(const struct cluster *cluster)
+{
+	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
+		const struct partition_goal *goal = placement_goal(cluster, p);
+
+		if (goal && goal->is_detour)
+			return true;
+	}
+	return false;
+}
+
 /* Decides how long the plan for a change of the members waits for further news. It waits only if
  * there is a sign of them: a member is away, not yet in the table or restoring, or several are stopping. It also
  * waits after a member was silent or sick, which may flap, and needs a second to judge its health.
@@ -140,15 +157,11 @@ static void choose_wait(struct planner *planner, uint64_t now_ms)
 		planner->follows_fault = false;
 	}
 	planner->follows_fault |= has_fault;
-	if (is_missing || planner->follows_fault || stopping_count > 1 || is_gathering(planner))
+	if (is_missing || planner->follows_fault || stopping_count > 1 || is_gathering(planner) ||
+	    (have_members_changed(planner) && has_open_detour(cluster)))
 		planner->wait_ms = PLANNER_SETTLE_MS;
 	else
 		planner->wait_ms = stopping_count > 0 ? CLUSTER_STOP_NEWS_MS : 0;
-}
-
-static bool have_members_changed(const struct planner *planner)
-{
-	return planner->members != placement_plan(planner->cluster)->members;
 }
 
 /* The members should all have the same setting, and cluster check says so if they do not. */
