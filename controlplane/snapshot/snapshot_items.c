@@ -165,7 +165,7 @@ static void save_block(struct scanner *scanner, struct snapshot_scan *scan)
 	size_t size = 0;
 
 	while (size + SNAPSHOT_SMALL_SIZE_MAX <= BLOCK_SIZE && !snapshot_scan_is_done(scan) &&
-	       scan->large_count == 0 && goes_on(scanner->team)) {
+	       !scan->has_large && goes_on(scanner->team)) {
 		give_way(scanner);
 		size += snapshot_scan_next(scan, item_ms(scanner), contents + size,
 					   MIN(BLOCK_SIZE - size, SNAPSHOT_SLICE_SIZE), &count);
@@ -173,7 +173,7 @@ static void save_block(struct scanner *scanner, struct snapshot_scan *scan)
 	gather(scanner, scan, size, count);
 	if (scanner->gathered == scanner->team->gathered_max)
 		append_gathered(scanner);
-	while (scan->large_count > 0 && goes_on(scanner->team))
+	if (scan->has_large && goes_on(scanner->team))
 		save_large(scanner, scan);
 }
 

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "storage/large_value.h"
 #include "storage/partition_databases.h"
@@ -11,6 +12,11 @@
 
 /* Slots passed by one call that finds few items. */
 #define SLOTS_MAX 16384u
+/* The items of so many slots are prefetched together, each up to so many bytes. The CPU fetches the
+ * rest of a longer item by itself.
+ */
+#define PREFETCHED_SLOTS 32u
+#define PREFETCHED_BYTES 256u
 /* An attempt fails only if the value is replaced while its parts are looked up. Each part takes its writer a lookup, too, and a copy of 8 KB. */
 #define ATTEMPTS_MAX 1000u
 
@@ -64,49 +70,41 @@ size_t snapshot_scan_write_small(uint8_t *bytes, const struct item *item)
 	return snapshot_record_size(&record);
 }
 
-static void note_large(struct snapshot_scan *scan, const struct item *item)
+/* Fetches the items of the next slots from memory side by side. An item's size is known only when
+ * its first bytes have come, so the rest follows in a second pass.
+ */
+static void prefetch_group(struct snapshot_scan *scan)
 {
-	struct snapshot_key *key = &scan->large[scan->large_count++];
+	const struct item *items[PREFETCHED_SLOTS];
+	struct partition_scan slots = scan->slots;
+	const uint32_t count = partition_scan_next(scan->partition, &slots, PREFETCHED_SLOTS, items,
+						   PREFETCHED_SLOTS);
 
-	key->size = item->key_size;
-	memcpy(key->bytes, item_key(item), item->key_size);
-}
-
-static void prefetch(const struct item *const *items, uint32_t count)
-{
+	for (uint32_t i = 0; i < count; i++)
+		item_prefetch(items[i]);
 	for (uint32_t i = 0; i < count; i++) {
-		__builtin_prefetch(items[i]);
-		__builtin_prefetch((const uint8_t *)items[i] + 64);
+		const uint32_t size = MIN(item_size(items[i]), PREFETCHED_BYTES);
+
+		for (uint32_t at = 64; at < size; at += 64)
+			__builtin_prefetch((const uint8_t *)items[i] + MIN(at + 63, size - 1));
 	}
+	scan->prefetched_end = slots.next;
 }
 
-/* As many slots as have room, however large their items are. */
-static uint32_t group_size(size_t room)
+/* Returns the size of the record that it has written for the next slot, or 0. */
+static size_t scan_slot(struct snapshot_scan *scan, uint64_t now_ms, uint8_t *bytes)
 {
-	size_t items = room / SNAPSHOT_SMALL_SIZE_MAX;
+	const struct item *item;
 
-	return items < SNAPSHOT_SCAN_GROUP ? (uint32_t)items : SNAPSHOT_SCAN_GROUP;
-}
-
-static size_t scan_group(struct snapshot_scan *scan, uint64_t now_ms, uint8_t *bytes,
-			 uint32_t group, uint32_t *written)
-{
-	const struct item *items[SNAPSHOT_SCAN_GROUP];
-	uint32_t count = partition_scan_next(scan->partition, &scan->slots, group, items, group);
-	size_t size = 0;
-
-	prefetch(items, count);
-	for (uint32_t i = 0; i < count; i++) {
-		if (!is_wanted(items[i], scan->partition, now_ms))
-			continue;
-		if (is_large(items[i])) {
-			note_large(scan, items[i]);
-			continue;
-		}
-		size += snapshot_scan_write_small(bytes + size, items[i]);
-		++*written;
-	}
-	return size;
+	if (partition_scan_next(scan->partition, &scan->slots, 1, &item, 1) == 0 ||
+	    !is_wanted(item, scan->partition, now_ms))
+		return 0;
+	if (!is_large(item))
+		return snapshot_scan_write_small(bytes, item);
+	scan->has_large = true;
+	scan->large.size = item->key_size;
+	memcpy(scan->large.bytes, item_key(item), item->key_size);
+	return 0;
 }
 
 size_t snapshot_scan_next(struct snapshot_scan *scan, uint64_t now_ms, uint8_t *bytes, size_t room,
@@ -116,9 +114,16 @@ size_t snapshot_scan_next(struct snapshot_scan *scan, uint64_t now_ms, uint8_t *
 	size_t size = 0;
 
 	reader_online(scan->reader);
-	while (!partition_scan_is_done(&scan->slots) && scan->large_count == 0 &&
-	       scan->slots.next - first < SLOTS_MAX && group_size(room - size) > 0)
-		size += scan_group(scan, now_ms, bytes + size, group_size(room - size), &written);
+	while (!partition_scan_is_done(&scan->slots) && !scan->has_large &&
+	       scan->slots.next - first < SLOTS_MAX && room - size >= SNAPSHOT_SMALL_SIZE_MAX) {
+		size_t record_size;
+
+		if (scan->slots.next >= scan->prefetched_end)
+			prefetch_group(scan);
+		record_size = scan_slot(scan, now_ms, bytes + size);
+		size += record_size;
+		written += record_size > 0;
+	}
 	reader_offline(scan->reader);
 	scan->items += written;
 	*count += written;
@@ -191,12 +196,12 @@ static int64_t write_present(const struct snapshot_scan *scan, const struct snap
 int64_t snapshot_scan_large(struct snapshot_scan *scan, uint64_t now_ms, size_t offset,
 			    struct snapshot_buffer *buffer)
 {
-	const struct snapshot_key *key = &scan->large[--scan->large_count];
 	int64_t size = -EAGAIN;
 
+	scan->has_large = false;
 	for (uint32_t i = 0; i < ATTEMPTS_MAX && size == -EAGAIN; i++) {
 		reader_online(scan->reader);
-		size = write_present(scan, key, now_ms, offset, buffer);
+		size = write_present(scan, &scan->large, now_ms, offset, buffer);
 		reader_offline(scan->reader);
 	}
 	if (size == -ENODATA) {

@@ -11,9 +11,6 @@
 #include "storage/shard.h"
 #include "storage/snapshot/snapshot_reader.h"
 
-/* Slots whose items come from memory side by side. */
-#define SNAPSHOT_SCAN_GROUP 16u
-
 /* The record of the largest item that is not stored in parts. */
 #define SNAPSHOT_SMALL_SIZE_MAX (SNAPSHOT_RECORD_HEAD_MAX + KEY_SIZE_MAX + VALUE_SIZE_MAX)
 
@@ -32,13 +29,14 @@ struct snapshot_scan {
 	const struct partition *partition;
 	struct reader *reader;
 	struct partition_scan slots;
+	uint32_t prefetched_end; /* The items of the slots before this one are prefetched. */
 	/* The partition had this version when the scan began. */
 	uint64_t begun_version;
 	uint64_t items;  /* records so far */
 	uint64_t missed; /* large values that lack a part, so that no client can read them either */
-	uint32_t large_count;
-	struct snapshot_key
-		large[SNAPSHOT_SCAN_GROUP]; /* found, and yet to be read by snapshot_scan_large() */
+	/* The scan has found the large value of this key, and snapshot_scan_large() must read it. */
+	bool has_large;
+	struct snapshot_key large;
 };
 
 void snapshot_scan_open(struct snapshot_scan *scan, const struct shard *shard,
@@ -55,10 +53,10 @@ size_t snapshot_scan_write_small(uint8_t *bytes, const struct item *item);
 
 static inline bool snapshot_scan_is_done(const struct snapshot_scan *scan)
 {
-	return partition_scan_is_done(&scan->slots) && scan->large_count == 0;
+	return partition_scan_is_done(&scan->slots) && !scan->has_large;
 }
 
-/* Writes the record of one of the large values, behind 'offset' bytes of 'buffer', and leaves 8 bytes of room behind it. Returns its size; 0: the key is gone
+/* Writes the record of the large value, behind 'offset' bytes of 'buffer', and leaves 8 bytes of room behind it. Returns its size; 0: the key is gone
  * meanwhile, or 'missed' grew. -ENOMEM; -EAGAIN: it was replaced during each of many attempts, and the snapshot must fail rather than
  * lack it.
  */

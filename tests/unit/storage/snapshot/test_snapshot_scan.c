@@ -60,7 +60,7 @@ static void scan(struct fixture *fixture, struct seen *seen, void (*between)(str
 		take(seen, bytes, snapshot_scan_next(&at, fixture->now_ms, bytes, ROOM, &count));
 		if (between)
 			between(fixture);
-		while (at.large_count > 0) {
+		if (at.has_large) {
 			int64_t size = snapshot_scan_large(&at, fixture->now_ms, 0, &buffer);
 
 			CU_ASSERT_TRUE_FATAL(size >= 0);
