@@ -47,6 +47,18 @@ bool sim_act_clock(struct sim *sim)
 	return true;
 }
 
+static bool has_uncorrected_jump(const struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct sim_node *node = sim->servers[i].node;
+
+		if (node && node->options.clock.jumped_ms != 0 &&
+		    cluster_clock(node->cluster)->standing == CLOCK_LEAPT)
+			return true;
+	}
+	return false;
+}
+
 /* Only one clock is wrong at a time: if there is one, it is corrected instead. */
 bool sim_act_boot(struct sim *sim)
 {
@@ -62,7 +74,7 @@ bool sim_act_boot(struct sim *sim)
 		sim->has_wrong_boot = !sim->servers[i].node;
 		return sim->servers[i].node != NULL;
 	}
-	if (!sim_kill(sim, node, 2000000))
+	if (has_uncorrected_jump(sim) || !sim_kill(sim, node, 2000000))
 		return false;
 	set_wall(sim, node, sim_below(sim, 2) ? error_ms : -error_ms);
 	sim->has_wrong_boot = true;
@@ -82,7 +94,8 @@ bool sim_act_jump(struct sim *sim)
 		const struct sim_node *other = sim->servers[i].node;
 		const struct item_clock *clock = other ? cluster_clock(other->cluster) : NULL;
 
-		if (clock && clock->standing == CLOCK_LEAPT)
+		/* A node that starts with a wrong wall clock would judge the jump by it. */
+		if (clock ? clock->standing == CLOCK_LEAPT : sim->servers[i].clock.wall_ms != 0)
 			return false;
 		steady_count += clock && clock->standing == CLOCK_STEADY &&
 				cluster_phase(other->cluster) == CLUSTER_MEMBER;
