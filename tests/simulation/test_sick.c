@@ -510,10 +510,13 @@ SCENE(a_new_replica_on_a_slow_link_is_kept, .copies = 2)
 {
 	const struct replica_manager *manager = migrator_manager(sim->servers[0].node->migrator);
 	const uint64_t failed = manager_counters(manager)->failed;
+	const uint64_t begun = manager_counters(manager)->begun;
 
 	sim_prove_death(sim, 2);
 	sim_crash_node(sim, 2);
-	sim_run_for(sim, 500 * MS, NULL);
+	for (uint32_t ms = 0; ms < 1000 && manager_counters(manager)->begun == begun; ms++)
+		sim_run_for(sim, MS, NULL);
+	CU_ASSERT(manager_counters(manager)->begun > begun);
 	sim->servers[1].queue_us = 600000;
 	sim_run_for(sim, 30 * SECOND_US, NULL);
 	for (uint32_t p = 0; p < sim->partition_count; p++)

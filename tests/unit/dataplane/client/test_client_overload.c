@@ -408,6 +408,17 @@ static void a_batch_that_does_not_fit_leaves_no_write_in_doubt(void)
 	end();
 }
 
+/* Unlike a batch's writes of one key, these do not wait for each other. */
+static void a_burst_that_does_not_fit_leaves_no_write_in_doubt(void)
+{
+	begin(1000, 800, 0);
+	submit(GODWIT_OP_SET, BATCH_MAX);
+	fake_server_settle(scene.fake);
+	CU_ASSERT(scene.good >= 1250 * 95 / 100);
+	CU_ASSERT(scene.not_done > 0);
+	end();
+}
+
 static void a_burst_that_fits_is_sent_whole_beside_later_calls(void)
 {
 	begin(1000, 500, 0);
@@ -564,6 +575,7 @@ int main(void)
 		UNIT_TEST(parts_pass_the_queue_of_an_overload),
 		UNIT_TEST(a_batch_that_just_fits_is_sent_whole_and_in_order),
 		UNIT_TEST(a_batch_that_does_not_fit_leaves_no_write_in_doubt),
+		UNIT_TEST(a_burst_that_does_not_fit_leaves_no_write_in_doubt),
 		UNIT_TEST(a_burst_that_fits_is_sent_whole_beside_later_calls),
 		UNIT_TEST(a_round_trip_of_most_of_the_time_out_is_served),
 		UNIT_TEST(the_limit_recovers_on_a_path_that_has_become_longer),
