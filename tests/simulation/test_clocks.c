@@ -5,6 +5,8 @@
 #include "tests/simulation/file_scenes.h"
 
 #define HOUR_MS INT64_C(3600000)
+/* An item that has so long to live is still there when the clients read all keys after a scene. */
+#define LASTING_MS 120000u
 
 struct scene {
 	void (*act)(struct sim *sim, int64_t error_ms);
@@ -20,14 +22,36 @@ static void set_wall(struct sim *sim, uint32_t index, int64_t error_ms)
 		sim_node_set_wall(sim->servers[index].node, error_ms);
 }
 
+static bool has_lasting_session(const struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->history.key_count; i++) {
+		const struct sim_key *key = &sim->history.keys[i];
+		const struct sim_register_write *write;
+
+		if (key->floor == 0 || key->floor != key->begun)
+			continue;
+		write = &key->writes[key->floor];
+		if (write->begun_ms + write->ttl_ms >= sim->now_us / MS + LASTING_MS)
+			return true;
+	}
+	return false;
+}
+
+/* A wrong clock harms only items with a time to live. Most of these end or are overwritten soon. */
+static void rest_with_lasting_session(struct sim *sim)
+{
+	RUN_UNTIL(sim, 10000, has_lasting_session(sim));
+	let_clients_rest(sim);
+	CU_ASSERT(has_lasting_session(sim));
+}
+
 static void run_scene(void *context, struct sim *sim)
 {
 	const struct scene *scene = context;
 
 	CU_ASSERT_FALSE(sim->history.is_evicting);
 	prepare(sim);
-	set_idle(sim, true);
-	sim_run_for(sim, SECOND_US / 5, NULL);
+	rest_with_lasting_session(sim);
 	scene->act(sim, scene->error_ms);
 	set_idle(sim, !scene->do_clients_go_on);
 	sim_run_for(sim, SECOND_US / 2, NULL);
