@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Checks when a node that was left out keeps its old copies, and when they give way. */
 #include "tests/simulation/sick_scenes.h"
+#include "tests/simulation/sim_snapshots.h"
 
 /* Breaks the link between the two nodes with data, and returns the one that goes on. */
 static uint32_t break_link(struct sim *sim)
@@ -36,9 +37,12 @@ SCENE(an_old_copy_behind_a_broken_link_is_awaited, .copies = 2, .layout = &pair)
 
 SCENE(a_stop_saves_the_last_old_copy, .copies = 2, .layout = &pair, .faults = SIM_FAULT_SNAPSHOT)
 {
-	const uint32_t alone = break_link(sim);
+	const uint32_t alone = 0;
 	const uint64_t instance = sim->servers[1 - alone].instance;
 
+	/* The node makes no periodic save, so its file lacks the last writes before the break. */
+	sim->servers[1 - alone].node->snapshots->tick_us = UINT64_MAX;
+	CU_ASSERT_EQUAL_FATAL(break_link(sim), alone);
 	sim_crash_node(sim, alone);
 	sim_wipe(sim, alone);
 	sim_run_for(sim, 15 * SECOND_US, NULL);
