@@ -283,6 +283,33 @@ RESTART_SCENE(a_failover_to_a_restarted_node_leaves_no_dated_file, THREE_THAT_WA
 	CU_ASSERT_EQUAL(snapshot_restore_orphans(node_at(sim, 1)->snapshots->restore), 0);
 }
 
+/* The owner of partition 0 swaps places with its replica, notes the new epoch in its file, and
+ * crashes before its next save. The file's table is older, so the row counts as no saved replica.
+ */
+RESTART_SCENE(a_replica_of_the_present_epoch_leaves_no_dated_file, THREE_THAT_WAIT)
+{
+	uint32_t former = 0, owner = 0, epoch;
+	const struct snapshot_partition *row;
+
+	save_rarely(sim, 300000);
+	while (!serves(sim, former, 0))
+		former++;
+	while (sim_node_id(owner) != holders_of(sim, 0).nodes[1])
+		owner++;
+	save_at(sim, former);
+	move_to(sim, owner, 0);
+	epoch = epoch_at(sim, owner, 0);
+	RUN_UNTIL(sim, 1000, sim_disk_read_row(sim->servers[former].disk, 0).epoch_last == epoch);
+	sim_crash_node(sim, former);
+	sim_restart_node(sim, former);
+	row = snapshot_restore_row(node_at(sim, former)->snapshots->restore, 0);
+	CU_ASSERT(row && row->epoch_last == epoch && row->items > 0);
+	RUN_UNTIL(sim, 10000, !snapshot_restore_row(node_at(sim, former)->snapshots->restore, 0));
+	CU_ASSERT_EQUAL(epoch_at(sim, former, 0), epoch);
+	RUN_UNTIL(sim, 10000, snapshot_restore_is_done(node_at(sim, former)->snapshots->restore));
+	CU_ASSERT_EQUAL(snapshot_restore_orphans(node_at(sim, former)->snapshots->restore), 0);
+}
+
 /* A partition has a home only once one of its holders has gone away. Others may change their owner
  * for the shares' sake during the stop, and need not change back.
  */
@@ -445,6 +472,7 @@ int main(void)
 		UNIT_TEST(copies_do_not_override_the_snapshot_of_an_earlier_stop),
 		UNIT_TEST(an_awaited_node_saves_only_at_its_stop),
 		UNIT_TEST(a_failover_to_a_restarted_node_leaves_no_dated_file),
+		UNIT_TEST(a_replica_of_the_present_epoch_leaves_no_dated_file),
 		UNIT_TEST(saved_replicas_are_set_aside_after_a_claim),
 		UNIT_TEST(saved_replicas_are_not_set_aside_after_a_power_cut),
 		UNIT_TEST(stops_in_turn_leave_no_dated_file),
