@@ -21,6 +21,14 @@ struct scene {
 	bool is_auto;      /* a node that joins gets its share */
 };
 
+static struct snapshot_status status_of(const struct sim *sim, uint32_t index)
+{
+	struct snapshot_status status;
+
+	snapshot_scheduler_status(sim->servers[index].node->snapshots->scheduler, &status);
+	return status;
+}
+
 static void order_save(struct sim *sim, uint32_t index)
 {
 	snapshot_scheduler_order(sim->servers[index].node->snapshots->scheduler);
@@ -100,10 +108,16 @@ static void move(struct sim *sim)
 /* The source saves twice while the target cannot save. */
 static void move_and_save(struct sim *sim)
 {
+	uint64_t saves;
+
 	sim->servers[1].disk->ticks_max = STUCK_TICKS;
 	move_to(sim, 1);
+	saves = status_of(sim, 0).saves;
 	order_save(sim, 0);
 	order_save(sim, 0);
+	CU_ASSERT(status_of(sim, 0).saves >= saves + 2);
+	CU_ASSERT(sim_disk_read_row(sim->servers[1].disk, 0).epoch <
+		  cluster_entry(sim->servers[1].node->cluster, 0)->epoch);
 }
 
 static void move_twice(struct sim *sim)
@@ -327,14 +341,6 @@ static void nobody_waits_for_a_former_member_after_a_power_failure(void)
 	play((struct scene){ remove_node_0, crash_all_and_serve_without_node_0, SECOND_US / 2,
 			     false },
 	     2);
-}
-
-static struct snapshot_status status_of(const struct sim *sim, uint32_t index)
-{
-	struct snapshot_status status;
-
-	snapshot_scheduler_status(sim->servers[index].node->snapshots->scheduler, &status);
-	return status;
 }
 
 static void move_one_by_one(struct sim *sim)
