@@ -67,11 +67,11 @@ static void run_scene(void *context, struct sim *sim)
 	}
 }
 
-static void play(struct scene scene, uint32_t copies)
+static struct sim_counts play(struct scene scene, uint32_t copies)
 {
 	const struct sim_script script = { .run = run_scene, .context = &scene };
 
-	run(&(struct sim_options){
+	return run(&(struct sim_options){
 		.seed = 7,
 		.copies = copies,
 		.node_count = NODE_COUNT,
@@ -199,11 +199,37 @@ static void crash_both_and_start_target(struct sim *sim)
 	CU_ASSERT(sim_node_is_open(sim->servers[1].node));
 }
 
+/* Whether clients know of a write that no file has. */
+static bool has_unsaved_write(const struct sim *sim)
+{
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		uint64_t saved = 0;
+
+		for (uint32_t i = 0; i < sim->node_count; i++)
+			saved = RTE_MAX(saved, sim_disk_read_row(sim->servers[i].disk, p).version);
+		if (saved < sim->history.fates[p].version)
+			return true;
+	}
+	return false;
+}
+
+/* Clients write while no save ends. */
+static void write_and_crash_all(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim->servers[i].disk->holds_scans = true;
+	set_idle(sim, false);
+	sim_run_for(sim, SECOND_US / 2, NULL);
+	CU_ASSERT(has_unsaved_write(sim));
+	crash_all(sim);
+}
+
 /* ---- tests ---- */
 
+/* A leave or a stop takes about 0.2 s here, so the short pauses end within it. */
 static void the_power_fails_at_any_moment_of_a_change(void)
 {
-	static const uint64_t pauses_us[] = { 300000, 1200000, 2300000 };
+	static const uint64_t pauses_us[] = { 2000, 20000, 110000, 300000, 1200000, 2300000 };
 	static void (*const changes[])(struct sim *sim) = { move, join, leave, stop };
 
 	for (uint32_t i = 0; i < RTE_DIM(changes) * RTE_DIM(pauses_us); i++) {
@@ -212,6 +238,16 @@ static void the_power_fails_at_any_moment_of_a_change(void)
 					     changes[i % RTE_DIM(changes)] == join };
 
 		play_with_all_copies(scene);
+	}
+	/* Clients that write after the change lose those writes, and invariant 17 demands a report.
+	 * The simulation follows versions only with two copies or more.
+	 */
+	for (uint32_t i = 0; i < RTE_DIM(changes); i++) {
+		const struct scene scene = { changes[i], write_and_crash_all, SECOND_US,
+					     changes[i] == join };
+
+		for (uint32_t copies = 2; copies <= 3; copies++)
+			CU_ASSERT(play(scene, copies).told > 0);
 	}
 }
 
