@@ -102,14 +102,23 @@ SCENE(partitions_do_not_return_over_a_closed_stream, .copies = 2, .node_count = 
 	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, does_node_1_serve));
 }
 
-/* Node 1 takes the owner for dead, and saves its backups. Its file is then newer than the owner's, in the same epoch. */
+/* Returns the rank of a partition in the node's file. */
+static uint64_t filed_rank(const struct sim *sim, uint32_t index, uint32_t partition)
+{
+	return recovery_of(cluster_at(sim, index))->offers.ranks[partition];
+}
+
+/* The owner saves, clients write, and the backup saves. Both files are of the present epoch, so only
+ * their versions show that the owner has to save again.
+ */
 SCENE(an_owner_saves_for_a_leaving_backup_with_a_newer_file, .copies = 2, .node_count = 2,
       .faults = SIM_FAULT_SNAPSHOT, .is_every_fault = true)
 {
 	char error[CLUSTER_ERROR_SIZE];
+	uint64_t saved_version;
 
 	sim_set_pauses(sim, 20 * MS);
-	sim_run_for(sim, 3 * SECOND_US, NULL);
+	prepare(sim);
 	/* Both nodes restart without periodic saves. */
 	for (uint32_t i = 0; i < 2; i++) {
 		sim->servers[i].disk->interval_ms = 0;
@@ -117,11 +126,16 @@ SCENE(an_owner_saves_for_a_leaving_backup_with_a_newer_file, .copies = 2, .node_
 		sim_restart_node(sim, i);
 		sim_run_for(sim, 10 * SECOND_US, NULL);
 	}
-	sim_cut(sim, 0, 1);
-	sim_cut(sim, 1, 0);
-	sim_run_for(sim, 20 * SECOND_US, NULL);
-	sim_mend(sim);
-	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT_FATAL(sim_node_serves(sim->servers[0].node, 0) && are_all_copied(sim));
+	save_at(sim, 0);
+	saved_version = served_version(sim);
+	RUN_UNTIL(sim, 10000, served_version(sim) > saved_version);
+	let_clients_rest(sim);
+	save_at(sim, 1);
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		CU_ASSERT_EQUAL(version_epoch(filed_rank(sim, 0, p)),
+				cluster_entry(cluster_at(sim, 0), p)->epoch);
+	CU_ASSERT(filed_rank(sim, 1, 0) > filed_rank(sim, 0, 0));
 	CU_ASSERT_PTR_NOT_NULL(recovery_find_unsaved(sim->servers[1].node->cluster));
 	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[1].node, sim->now_us, true, error), 0);
 	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, has_a_node_left));
