@@ -564,13 +564,22 @@ SCENE(a_partition_without_a_file_is_reported_as_lost, WITH_DISKS, .node_count = 
 	}
 }
 
+/* Node 1 has no majority, so it stays a backup. It finishes no save of the last writes before its stop. */
 SCENE(a_backup_that_stops_saves_the_last_copy, WITH_DISKS, .node_count = 2)
 {
+	struct sim_disk *disk = sim->servers[1].disk;
+
 	prepare(sim);
+	disk->file.is_off = true;
+	sim_run_for(sim, SECOND_US, NULL);
 	kill_node(sim, 0);
 	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT_FALSE(sim_node_serves(sim->servers[1].node, 0));
+	CU_ASSERT(sim_disk_read_row(disk, 0).version < sim->history.fates[0].version);
+	disk->file.is_off = false;
 	CU_ASSERT(sim_tell_to_stop(sim, 1, 1000));
-	sim_run_for(sim, 3 * SECOND_US, NULL);
+	RUN_UNTIL(sim, 3000, !sim->servers[1].node);
+	CU_ASSERT(sim_disk_read_row(disk, 0).version >= sim->history.fates[0].version);
 }
 
 int main(void)
