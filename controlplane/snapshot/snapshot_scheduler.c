@@ -490,6 +490,15 @@ static void announce_filed(const struct snapshot_scheduler *scheduler)
 	recovery_announce_filed(cluster, count);
 }
 
+/* A move by hand sends a copy too, but no partition has a goal or lacks a replica then. */
+static bool is_in_plan_or_repair(const struct snapshot_scheduler *scheduler)
+{
+	const struct cluster *cluster = scheduler->options.cluster;
+
+	return placement_expects_moves(cluster) ||
+	       (scheduler->is_receiving && may_replicas_come(cluster));
+}
+
 static void follow_changes(struct snapshot_scheduler *scheduler)
 {
 	bool lacks_member =
@@ -505,7 +514,7 @@ static void follow_changes(struct snapshot_scheduler *scheduler)
 	else if (!scheduler_is_of_cache(scheduler) && (has_moved || looks_for_unfiled(scheduler)))
 		due_ms = find_due_for_moves(scheduler, has_moved);
 	scheduler->change_at_ms = RTE_MIN(scheduler->change_at_ms, due_ms);
-	if (expects_partitions(scheduler))
+	if (is_in_plan_or_repair(scheduler))
 		scheduler->follows_plan = true;
 	else if (scheduler->follows_plan && scheduler->change_at_ms == NEVER && !scheduler->save)
 		scheduler->follows_plan = !are_moves_over(scheduler);

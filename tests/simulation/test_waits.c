@@ -244,6 +244,28 @@ RESTART_SCENE(a_node_saves_once_as_soon_as_its_share_has_come, .copies = 2)
 	CU_ASSERT(count_saves(sim, 3) <= saves + 1);
 }
 
+/* Each move sends a copy, as a repair does, because the target has no replica yet. */
+RESTART_SCENE(moves_by_hand_share_a_save, .copies = 2)
+{
+	uint32_t moved = 0;
+	uint64_t saves;
+
+	save_rarely(sim, 0);
+	saves = count_saves(sim, 3);
+	for (uint32_t p = 0; p < PARTITIONS && moved < 3; p++) {
+		const struct partition_goal holders = holders_of(sim, p);
+
+		if (partition_goal_names(&holders, sim_node_id(3)))
+			continue;
+		move_to(sim, 3, p);
+		run_ms(sim, 300);
+		moved++;
+	}
+	CU_ASSERT_EQUAL(moved, 3);
+	RUN_UNTIL(sim, 3000, count_saves(sim, 3) > saves && is_all_saved(sim));
+	CU_ASSERT_EQUAL(count_saves(sim, 3), saves + 1);
+}
+
 /* ---- repairs ---- */
 
 static bool does_table_name(const struct sim *sim, uint32_t at, uint32_t index)
@@ -316,6 +338,7 @@ int main(void)
 		UNIT_TEST(members_learn_of_a_leave_whose_datagrams_are_lost),
 		UNIT_TEST(a_node_that_has_left_waits_to_tell_its_operator),
 		UNIT_TEST(a_node_saves_once_as_soon_as_its_share_has_come),
+		UNIT_TEST(moves_by_hand_share_a_save),
 		UNIT_TEST(a_repair_begins_when_the_table_has_the_failover),
 		UNIT_TEST(a_stopped_cluster_goes_on_as_soon_as_all_members_are_back),
 		UNIT_TEST(a_node_looks_for_its_cluster_while_a_member_is_silent),
