@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // jobs.js SERVERS JOB: npm's libraries, as drive.py runs them. SERVERS is HOST:PORT, or several with commas.
 const { isDeepStrictEqual } = require("util");
+const { setTimeout: sleep } = require("timers/promises");
 
 const [servers, job] = process.argv.slice(2);
 const url = `rediss://${process.env.LOGIN}:${process.env.SECRET}@${servers}`;
 const nodeRedis = () => require("redis").createClient({ url }).on("error", () => {}).connect();
 const ioredis = () => new (require("ioredis"))(url).on("error", () => {});
 const failover = { failover: true, logger: { log() {} } };
+
+// A call of memjs never returns if the server closes the connection between the request and its answer.
+const withTimeout = (round) => (key) => Promise.race([round(key), sleep(5000).then(() => Promise.reject(new Error("timed out")))]);
 
 // Some libraries report a broken connection as a miss.
 function same(found, expected) {
@@ -84,7 +88,7 @@ const jobs = {
 			same(await client.get(key), null);
 		};
 	},
-	memjs: () => store(require("memjs").Client.create(servers, failover), (found) => found.value?.toString()),
+	memjs: () => withTimeout(store(require("memjs").Client.create(servers, failover), (found) => found.value?.toString())),
 	keyv_memcache: () => store(new (require("keyv").Keyv)(new (require("@keyv/memcache").KeyvMemcache)(servers)).on("error", () => {})),
 };
 
