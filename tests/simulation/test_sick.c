@@ -514,9 +514,7 @@ SCENE(a_new_replica_on_a_slow_link_is_kept, .copies = 2)
 
 	sim_prove_death(sim, 2);
 	sim_crash_node(sim, 2);
-	for (uint32_t ms = 0; ms < 1000 && manager_counters(manager)->begun == begun; ms++)
-		sim_run_for(sim, MS, NULL);
-	CU_ASSERT(manager_counters(manager)->begun > begun);
+	RUN_UNTIL(sim, 1000, manager_counters(manager)->begun > begun);
 	sim->servers[1].queue_us = 600000;
 	sim_run_for(sim, 30 * SECOND_US, NULL);
 	for (uint32_t p = 0; p < sim->partition_count; p++)
