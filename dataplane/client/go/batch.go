@@ -12,8 +12,12 @@ import (
 	"time"
 )
 
-// A part of a batch ends with the value that brings it to this many bytes.
-const partBytes = 8 << 20
+const (
+	// A part of a batch has at most this many operations.
+	partOps = 4096
+	// A part of a batch ends with the value that brings it to this many bytes.
+	partBytes = 8 << 20
+)
 
 // Batch executes operations of any kind, and returns a result for each, in the same order. A batch
 // is not atomic, and keeps the order of its operations only for each key. If some fail, the error is
@@ -50,8 +54,8 @@ func (c *Client) runTogether(ctx context.Context, ops []Op) []Result {
 
 // runPart executes the first operations, and returns how many. Options.MaxPending can limit them.
 func (c *Client) runPart(ctx context.Context, ops []Op, results []Result) int {
-	part := calls.Get().(*call)
-	defer part.release()
+	part := c.takeCall()
+	defer c.releaseCall(part)
 	part.ops, part.results = ops, results[:len(ops)]
 	c.run(ctx, part)
 	return len(part.ops)
@@ -86,7 +90,7 @@ func valueBytes(results []Result) (bytes int) {
 // partSize returns how many operations are sent next. Later ones would use up their timeout in the
 // queue, and the library would hold copies of all their values.
 func partSize(ops []Op) (count int) {
-	for bytes := 0; count < len(ops) && count < maxCallSize && bytes < partBytes; count++ {
+	for bytes := 0; count < len(ops) && count < partOps && bytes < partBytes; count++ {
 		bytes += len(ops[count].Value)
 	}
 	return count

@@ -10,7 +10,6 @@ import "C"
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -18,11 +17,9 @@ import (
 type Client struct {
 	cluster *cluster
 	handles []*handle
-	// This counts the operations whose callers have not returned yet.
-	pending atomic.Int64
 	room    *room
-	// Callers that find all handles locked take turns by this number.
-	turn atomic.Uint32
+	// This has calls that have ended, for takeCall.
+	spareCalls sync.Pool
 	// This has an element for each running call that blocks in the library.
 	blocked   chan struct{}
 	closed    chan struct{}
@@ -89,7 +86,8 @@ func connect(servers string, options Options) (*Client, error) {
 			c.Close()
 			return nil, err
 		}
-		h, err := startHandle(record, native)
+		// These shares add up to MaxPending exactly.
+		h, err := startHandle(record, native, (options.MaxPending+len(c.handles))/options.Handles)
 		if err != nil {
 			c.Close()
 			return nil, systemFailure("open", err)
@@ -143,54 +141,61 @@ func (c *Client) checkCall(ctx context.Context, name, key string) error {
 // Do executes one operation. It offers what the other methods leave out, such as client flags and
 // KeepTTL. The error is the result's Err.
 func (c *Client) Do(ctx context.Context, op Op) (Result, error) {
-	one := calls.Get().(*call)
-	defer one.release()
+	one := c.takeCall()
 	one.op[0] = op
 	one.ops, one.results = one.op[:], one.result[:]
 	c.run(ctx, one)
-	return one.result[0], one.result[0].Err
+	result := one.result[0]
+	c.releaseCall(one)
+	return result, result.Err
 }
 
 // run fills in the results of a call. If only some of its operations are within MaxPending, it
 // shortens the call to those.
 func (c *Client) run(ctx context.Context, wanted *call) {
-	var count, others int64
+	var h *handle
+	var count int64
+	var isAlone bool
 	if c.isOpened() {
-		count, others = c.admit(int64(len(wanted.ops)))
-		defer c.pending.Add(-count)
+		h, count, isAlone = c.admit(int64(len(wanted.ops)))
+		defer h.pending.Add(-count)
 	}
 	if count > 0 {
 		wanted.ops = wanted.ops[:count]
 	}
-	hasWork := false
-	for i := range wanted.ops {
-		op := &wanted.ops[i]
-		err := op.check()
-		if err == nil {
-			err = c.checkCall(ctx, op.Kind.String(), op.Key)
-		}
-		if err == nil && count == 0 {
-			err = failure(op.Kind.String(), op.Key, C.GODWIT_BUSY, "")
-		}
-		wanted.results[i].Err, hasWork = err, hasWork || err == nil
-	}
-	if !hasWork {
+	if !c.checkOps(ctx, wanted, count > 0) {
 		return
 	}
 	if bytes := wanted.largeBytes(); bytes > 0 {
 		if !c.room.tryTake(bytes) {
-			c.runAfterWaiting(ctx, wanted, bytes)
+			c.runAfterWaiting(ctx, h, wanted, bytes)
 			return
 		}
 		defer c.room.give(bytes)
 	}
-	wanted.patience = c.patienceOf(ctx)
-	c.lockHandle().run(ctx, wanted, others == 0)
+	h.run(ctx, wanted, isAlone)
+}
+
+// checkOps gives an error to each operation that cannot begin, and reports whether any other is left.
+func (c *Client) checkOps(ctx context.Context, wanted *call, isAdmitted bool) (hasWork bool) {
+	mayBegin := c.checkCall(ctx, "", "") == nil
+	for i := range wanted.ops {
+		op := &wanted.ops[i]
+		err := op.check()
+		if err == nil && !mayBegin {
+			err = c.checkCall(ctx, op.Kind.String(), op.Key)
+		}
+		if err == nil && !isAdmitted {
+			err = failure(op.Kind.String(), op.Key, C.GODWIT_BUSY, "")
+		}
+		wanted.results[i].Err, hasWork = err, hasWork || err == nil
+	}
+	return hasWork
 }
 
 // runAfterWaiting runs a call once there is room for its large values. The wait leaves half of the
 // call's time for the transfer, but at most a second, because a failover may have to free the room.
-func (c *Client) runAfterWaiting(ctx context.Context, wanted *call, bytes int64) {
+func (c *Client) runAfterWaiting(ctx context.Context, h *handle, wanted *call, bytes int64) {
 	// The library's own timeout would begin only after the wait.
 	limited, cancel := context.WithTimeout(ctx, c.cluster.options.Timeout)
 	defer cancel()
@@ -208,8 +213,7 @@ func (c *Client) runAfterWaiting(ctx context.Context, wanted *call, bytes int64)
 		return
 	}
 	defer c.room.give(bytes)
-	wanted.patience = c.patienceOf(limited)
-	c.lockHandle().run(limited, wanted, false)
+	h.run(limited, wanted, false)
 	if ctx.Err() == nil {
 		for i := range wanted.ops {
 			wanted.results[i].Err = asTimeout(wanted.results[i].Err)
@@ -217,41 +221,49 @@ func (c *Client) runAfterWaiting(ctx context.Context, wanted *call, bytes int64)
 	}
 }
 
-// patienceOf is positive even if the deadline has just passed, because 0 means none to the library.
+// patienceOf returns the time that the context leaves, and at most Options.Timeout.
 func (c *Client) patienceOf(ctx context.Context) time.Duration {
-	patience := c.cluster.options.Timeout
+	return c.cluster.patienceUntil(deadlineOf(ctx), time.Now())
+}
+
+// deadlineOf returns the zero time for a context without a deadline.
+func deadlineOf(ctx context.Context) time.Time {
 	if deadline, hasOne := ctx.Deadline(); hasOne {
-		if left := time.Until(deadline); left <= 0 {
-			patience = time.Nanosecond
-		} else if left < patience {
-			patience = left
-		}
+		return deadline
 	}
-	return patience
+	return time.Time{}
 }
 
-// admit counts as many operations as pending as the limit allows. It also returns how many others are.
-func (c *Client) admit(wanted int64) (count, others int64) {
-	for {
-		others = c.pending.Load()
-		if count = int64(c.cluster.options.MaxPending) - others; count > wanted {
-			count = wanted
-		}
-		if c.pending.CompareAndSwap(others, others+count) {
-			return count, others
-		}
+// admit chooses a handle, and counts as many operations as pending there as it has room for. The
+// count is 0 only if all handles are full. isAlone says that the client has no other call.
+func (c *Client) admit(wanted int64) (h *handle, count int64, isAlone bool) {
+	h = c.chooseHandle()
+	count, others := h.admit(wanted)
+	for i := 0; count == 0 && i < len(c.handles); i++ {
+		h = c.handles[i]
+		count, others = h.admit(wanted)
 	}
+	isAlone = others == 0
+	for i := 0; isAlone && i < len(c.handles); i++ {
+		isAlone = c.handles[i] == h || c.handles[i].pending.Load() == 0
+	}
+	return h, count, isAlone
 }
 
-// lockHandle locks the first handle that is free. Most calls of a light load thus meet on one
-// handle, where they share datagrams, and a heavier load spreads to the others.
-func (c *Client) lockHandle() *handle {
+// chooseHandle returns the first handle that nobody is in, or else the one with the least work. Most
+// calls of a light load thus meet on one handle, where they share datagrams, and a heavier load
+// spreads to the others.
+func (c *Client) chooseHandle() *handle {
 	for _, h := range c.handles {
-		if h.lock.TryLock() {
+		if !h.isEntered.Load() {
 			return h
 		}
 	}
-	h := c.handles[c.turn.Add(1)%uint32(len(c.handles))]
-	h.lock.Lock()
-	return h
+	best := c.handles[0]
+	for _, h := range c.handles[1:] {
+		if h.pending.Load() < best.pending.Load() {
+			best = h
+		}
+	}
+	return best
 }

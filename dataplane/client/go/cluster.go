@@ -183,6 +183,18 @@ func (c *cluster) release() {
 	C.godwit_tls_destroy(c.security)
 }
 
+// patienceUntil returns the time that a deadline leaves, and at most Options.Timeout. The zero time is
+// no deadline. The result is positive even if the deadline has passed, because 0 means none to the library.
+func (c *cluster) patienceUntil(deadline, now time.Time) time.Duration {
+	if deadline.IsZero() {
+		return c.options.Timeout
+	}
+	if left := deadline.Sub(now); left > 0 {
+		return sooner(left, c.options.Timeout)
+	}
+	return time.Nanosecond
+}
+
 // open returns a new handle of the library. It blocks until a node has sent the partition map, but
 // at most for wait, which may be 0. The handle's operations end after timeout. name is that of the
 // call, for an error.

@@ -6,8 +6,8 @@ package godwit
 func (c *Client) Sent() (count int) {
 	for _, h := range c.handles {
 		h.lock.Lock()
-		if !h.hasSender {
-			count += len(h.waiting)
+		if !h.hasSender.Load() {
+			count += h.waiting
 		}
 		h.lock.Unlock()
 	}
@@ -18,15 +18,54 @@ func (c *Client) Sent() (count int) {
 func (c *Client) HeldBytes() int64 { return c.room.used.Load() }
 
 // Pending returns how many operations have begun and not returned.
-func (c *Client) Pending() int64 { return c.pending.Load() }
+func (c *Client) Pending() (count int64) {
+	for _, h := range c.handles {
+		count += h.pending.Load()
+	}
+	return count
+}
 
 // Watch returns how many sent calls wait at the first handle, and whether its socket is watched.
 func (c *Client) Watch() (waiting int, isWatched bool) {
 	h := c.handles[0]
 	h.lock.Lock()
 	defer h.lock.Unlock()
-	if !h.hasSender {
-		waiting = len(h.waiting)
+	return h.waiting, h.isWatched || h.isPolled
+}
+
+// Hold keeps senders out of the first handle, so that calls stay on its stack until release.
+func (c *Client) Hold() (hasCall func() bool, release func()) {
+	h := c.handles[0]
+	h.lock.Lock()
+	return func() bool { return h.stack.Load() != nil }, h.lock.Unlock
+}
+
+// EndFirstTags ends the operations that have the first block of tags, as if their results had come.
+func (c *Client) EndFirstTags() {
+	h := c.handles[0]
+	h.enter()
+	defer h.leave()
+	h.cancelled = append(h.cancelled, 0)
+	for last := 0; last < tagsPerBlock-1; last++ {
+		h.cancelled = append(h.cancelled, h.cancelled[last]+1)
 	}
-	return waiting, h.isWatched
+	h.collect()
+}
+
+const TagsPerBlock = tagsPerBlock
+
+// TagBlocks returns how many blocks of tags the first handle has made.
+func (c *Client) TagBlocks() int {
+	h := c.handles[0]
+	h.enter()
+	defer h.leave()
+	return len(h.tags.blocks)
+}
+
+// HasPolled reports whether a caller has ever waited in poll() at the first handle.
+func (c *Client) HasPolled() bool {
+	h := c.handles[0]
+	h.enter()
+	defer h.leave()
+	return !h.yieldedAt.IsZero()
 }

@@ -2,30 +2,14 @@
 
 // This file lets many goroutines use one handle of libgodwit, which has one socket.
 //
-// A caller enqueues its operations under the handle's lock, and then waits for their results in Go,
-// so it blocks no thread. watch.go says who collects those results from the library.
+// A caller pushes its call on the handle's stack, and waits in Go. It takes no lock, does not enter
+// C, and blocks no thread. One goroutine at a time is the sender, which gives the whole stack to the
+// library. watch.go says who collects the results.
 
 package godwit
 
-/*
-#include <godwit.h>
-#include <stdlib.h>
-
-// The library copies the key and the value, so C keeps no pointer to Go's memory. The arguments are
-// single fields, because cgo would search a struct for such pointers at each call.
-static enum godwit_status enqueue(struct godwit *handle, uint64_t tag, uint32_t opcode, _GoString_ key,
-				  const char *value, size_t value_size, uint64_t version, uint64_t ttl_ms,
-				  bool has_initial, int64_t delta, int64_t initial)
-{
-	struct godwit_operation operation = { opcode, _GoStringPtr(key), _GoStringLen(key), value, value_size,
-					      version, 0, has_initial, delta, initial };
-	enum godwit_status status = godwit_operation_set_ttl(&operation, ttl_ms);
-
-	if (status == GODWIT_OK)
-		godwit_enqueue(handle, &operation, 1, tag, &status);
-	return status;
-}
-*/
+// #include <godwit.h>
+// #include <stdlib.h>
 import "C"
 
 import (
@@ -33,193 +17,181 @@ import (
 	"runtime"
 	"sort"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unsafe"
 )
 
 const (
-	// The tag of an operation has its call's number above these bits, and its index in them.
-	indexBits = 12
-	// A call has at most this many operations. Batch splits longer lists.
-	maxCallSize = 1 << indexBits
 	// A sender lets other goroutines run for about this long at most before it sends.
 	maxYieldTime = time.Millisecond
 	// One call of the library hands over at most this many results.
-	completionsAtOnce = 256
+	completionsAtOnce = 1024
+	// Fields that different CPUs write lie this many bytes apart.
+	cacheLineSize = 128
 )
 
-// A call is a list of operations for which one goroutine waits. The handle's lock protects it
-// until done has been signalled.
-type call struct {
-	ops     []Op
-	results []Result
-	left    int   // This many operations have no result yet.
-	cause   error // This is the context's error once the caller has cancelled.
-	// This is the time that the context leaves, and at most Options.Timeout.
-	patience time.Duration
-	done     chan struct{}
-
-	// A call of one operation keeps it here, so that it allocates nothing.
-	op     [1]Op
-	result [1]Result
-}
-
-var calls = sync.Pool{New: func() any { return &call{done: make(chan struct{}, 1)} }}
-
-func (c *call) release() {
-	*c = call{done: c.done}
-	calls.Put(c)
-}
-
 type handle struct {
-	cluster *cluster
+	cluster    *cluster
+	maxPending int64 // This is the handle's share of Options.MaxPending.
+	// This mirrors the lock, for callers that choose a handle.
+	isEntered atomic.Bool
+	_         [cacheLineSize]byte
+
+	pending   atomic.Int64 // This counts the operations whose callers have not returned yet.
+	stack     atomic.Pointer[call]
+	hasSender atomic.Bool // Whoever has set this clears it under the lock, and then flushes.
+	_         [cacheLineSize]byte
 
 	// The lock protects the fields below. The library allows one thread at a time.
-	lock       sync.Mutex
-	native     *C.struct_godwit
-	isClosed   bool
-	hasSender  bool
-	lastNumber uint64
-	patienceMs uint64 // The library was last told this.
-	waiting    map[uint64]*call
-	cancelled  []C.uint64_t // These tags go to the library with the next send.
+	lock     sync.Mutex
+	native   *C.struct_godwit
+	isClosed bool
+	waiting  int // This many calls have left the stack, and have not ended.
+	tags     tagTable
+	parcel   *parcel
+	dozers   dozers
+	// The next collect cancels these tags before it frees any, so none can have a new owner by then.
+	cancelled []C.uint64_t
 	// These are in C's memory. cgo would otherwise check each of them at each call.
 	completions []C.struct_godwit_completion
 	watcher
 }
 
 // startHandle takes over a handle of the library, and closes it on failure.
-func startHandle(from *cluster, native *C.struct_godwit) (*handle, error) {
-	h := &handle{cluster: from, native: native, waiting: map[uint64]*call{}}
+func startHandle(from *cluster, native *C.struct_godwit, maxPending int) (*handle, error) {
+	h := &handle{cluster: from, native: native, maxPending: int64(maxPending), parcel: new(parcel)}
 	if err := h.openWatcher(int(C.godwit_fd(native))); err != nil {
 		C.godwit_close(native)
 		return nil, err
 	}
 	memory := C.malloc(completionsAtOnce * C.sizeof_struct_godwit_completion)
 	h.completions = unsafe.Slice((*C.struct_godwit_completion)(memory), completionsAtOnce)
-	h.lock.Lock()
-	defer h.lock.Unlock()
+	h.enter()
+	defer h.leave()
 	h.plan()
 	return h, nil
 }
 
-// close ends all calls, each with its true outcome, and waits until nobody uses the handle.
+// close ends all calls, each with its true outcome, and waits until nobody uses the handle. The
+// calls on the stack have a sender, which ends them.
 func (h *handle) close() {
-	h.lock.Lock()
-	h.isClosed = true
+	h.enter()
 	C.godwit_cancel(h.native)
+	h.isClosed = true
 	h.collect()
-	h.lock.Unlock()
+	h.leave()
 	h.closeWatcher()
 	C.godwit_close(h.native)
 	C.free(unsafe.Pointer(&h.completions[0]))
 }
 
-// run executes the operations of a call, and fills in all its results. It is called with the lock
-// held, and releases it. isAlone says that the client has no other call to share a datagram with.
-func (h *handle) run(ctx context.Context, c *call, isAlone bool) {
-	number := h.enqueue(c)
-	if c.left == 0 {
-		h.lock.Unlock()
-		return
-	}
-	h.wasAlone = isAlone
-	if isAlone && !h.isWatched && c.patience > 2*maxCallerWatch {
-		h.beginWatch(c)
-		h.send(isAlone)
-		h.watch()
-	} else {
-		h.send(isAlone)
-	}
-	h.lock.Unlock()
-	select {
-	case <-c.done:
-		return
-	case <-ctx.Done():
-	}
-
-	// Only the library knows whether a write has been sent, so the outcome comes from there.
-	cause := ctx.Err()
+func (h *handle) enter() {
 	h.lock.Lock()
-	if c.left > 0 {
-		c.cause = cause
-		for index := range c.ops {
-			h.cancelled = append(h.cancelled, tagOf(number, index))
-		}
-		h.send(isAlone)
-	}
+	h.isEntered.Store(true)
+}
+
+func (h *handle) leave() {
+	h.isEntered.Store(false)
 	h.lock.Unlock()
-	<-c.done
+}
+
+// admit counts as many operations as pending as the handle's share allows. It also returns how many
+// others are.
+func (h *handle) admit(wanted int64) (count, others int64) {
+	for {
+		others = h.pending.Load()
+		if count = h.maxPending - others; count > wanted {
+			count = wanted
+		}
+		if h.pending.CompareAndSwap(others, others+count) {
+			return count, others
+		}
+	}
+}
+
+// run executes the operations of a call, and fills in all its results. isAlone says that the client
+// has no other call to share a datagram with.
+func (h *handle) run(ctx context.Context, c *call, isAlone bool) {
+	c.ctx, c.deadline = ctx, deadlineOf(ctx)
+	for {
+		c.below = h.stack.Load()
+		if h.stack.CompareAndSwap(c.below, c) {
+			break
+		}
+	}
+	if isAlone {
+		h.sendAlone(c)
+	} else {
+		h.send()
+	}
+	c.await(h)
+}
+
+// cancel makes the library end the operations of a call that has left the stack.
+func (h *handle) cancel(c *call, cause error) {
+	h.enter()
+	c.cause = cause
+	for _, tag := range c.tags {
+		// The tag of an operation that has ended may belong to another call by now.
+		if h.tags.ownerOf(tag).call == c {
+			h.cancelled = append(h.cancelled, C.uint64_t(tag))
+		}
+	}
+	h.leave()
+	h.send()
+}
+
+func (h *handle) becomeSender() bool { return !h.hasSender.Load() && !h.hasSender.Swap(true) }
+
+// send makes sure that new calls and cancellations take effect. The first caller becomes the sender.
+func (h *handle) send() {
+	if !h.becomeSender() {
+		return
+	}
+	h.gather()
+	h.enter()
+	defer h.leave()
+	h.hasSender.Store(false)
+	h.loneCalls = 0
+	h.flush(time.Now())
+	h.plan()
+}
+
+// gather lets other goroutines run while they add calls, so that all of these share datagrams. It
+// waits for no timer.
+func (h *handle) gather() {
+	for seen, start := h.stack.Load(), time.Now(); ; {
+		runtime.Gosched()
+		top := h.stack.Load()
+		if top == seen || time.Since(start) >= maxYieldTime {
+			return
+		}
+		seen = top
+	}
 }
 
 // The methods below need the lock.
 
-func tagOf(number uint64, index int) C.uint64_t {
-	return C.uint64_t(number<<indexBits | uint64(index))
-}
-
-// enqueue gives the library each operation that has no error yet, and returns the call's number.
-func (h *handle) enqueue(c *call) uint64 {
-	h.lastNumber++
-	if ms := milliseconds(c.patience); ms != h.patienceMs && !h.isClosed {
-		h.patienceMs = ms
-		C.godwit_set_patience(h.native, C.uint32_t(ms))
+// flush gives the stack and the cancellations to the library, and lets it send.
+func (h *handle) flush(now time.Time) {
+	var oldest *call
+	for c := h.stack.Swap(nil); c != nil; {
+		c.below, oldest, c = oldest, c, c.below
 	}
-	for index := range c.ops {
-		op, result := &c.ops[index], &c.results[index]
-		if result.Err != nil {
-			continue
-		}
-		if h.isClosed {
-			result.Err = interrupted(op.Kind.String(), op.Key, ErrClosed, false)
-			continue
-		}
-		var value *C.char
-		if len(op.Value) > 0 {
-			value = (*C.char)(unsafe.Pointer(&op.Value[0]))
-		}
-		opcode, delta := op.encode()
-		code := C.enqueue(h.native, tagOf(h.lastNumber, index), C.uint32_t(opcode), op.Key, value, C.size_t(len(op.Value)),
-			C.uint64_t(op.Version), C.uint64_t(milliseconds(op.TTL)), kinds[op.Kind].takes&hasInitial != 0,
-			C.int64_t(delta), C.int64_t(op.Initial))
-		if code == C.GODWIT_OK {
-			c.left++
-		} else {
-			result.Err = failure(op.Kind.String(), op.Key, code, "")
-		}
+	for oldest != nil {
+		c := oldest
+		oldest = c.below // A call that ends in pack belongs to its caller again.
+		h.pack(c, now)
 	}
-	if c.left > 0 {
-		h.waiting[h.lastNumber] = c
-	}
-	return h.lastNumber
-}
-
-// send makes sure that new operations and cancellations take effect. The first caller becomes the
-// sender. It lets other goroutines run while they add calls, so that all of these share datagrams.
-// It waits for no timer, and full datagrams leave meanwhile.
-func (h *handle) send(isAlone bool) {
-	if h.hasSender {
-		return
-	}
-	if !isAlone {
-		h.hasSender = true
-		for seen, start := uint64(0), time.Now(); seen != h.lastNumber && time.Since(start) < maxYieldTime; {
-			seen = h.lastNumber
-			h.lock.Unlock()
-			runtime.Gosched()
-			h.lock.Lock()
-		}
-		h.hasSender = false
-	}
-	if h.isClosed {
-		return
-	}
-	if len(h.cancelled) > 0 {
+	h.enqueueParcel(nil)
+	switch {
+	case h.isClosed:
+	case len(h.cancelled) > 0 && !h.isPolled:
 		h.collect()
-	} else {
+	default:
 		C.godwit_flush(h.native)
 	}
-	h.plan()
 }
 
 // collect lets the library cancel, receive and send, and hands all results to their calls.
@@ -238,14 +210,20 @@ func (h *handle) collect() {
 }
 
 func (h *handle) deliver(completion *C.struct_godwit_completion) {
-	number, index := uint64(completion.tag>>indexBits), completion.tag%maxCallSize
-	c := h.waiting[number]
-	op := &c.ops[index]
-	c.results[index] = decode(op.Kind, &completion.result)
-	c.results[index].Err = h.errorOf(op, completion.result.status, c.cause)
+	ended := h.tags.takeBack(uint64(completion.tag))
+	c := ended.call
+	op, result := &c.ops[ended.index], &c.results[ended.index]
+	result.decode(op.Kind, &completion.result)
+	result.Err = h.errorOf(op, completion.result.status, c.cause)
+	h.countDown(c)
+}
+
+// countDown notes that one more operation of a call has its result, and ends the call with the last.
+func (h *handle) countDown(c *call) {
 	if c.left--; c.left == 0 {
-		delete(h.waiting, number)
-		c.done <- struct{}{}
+		h.waiting--
+		h.dozers.remove(c)
+		c.signals <- struct{}{}
 	}
 }
 

@@ -182,10 +182,11 @@ func (op *Op) encode() (opcode uint32, delta int64) {
 	return kinds[op.Kind].opcode, op.Delta
 }
 
-// decode copies the result of an operation out of the library's memory. It leaves Err unset.
-func decode(kind Kind, native *C.struct_godwit_result) (result Result) {
+// decode copies the result of an operation out of the library's memory into an empty Result. It
+// leaves Err unset.
+func (result *Result) decode(kind Kind, native *C.struct_godwit_result) {
 	if native.status != C.GODWIT_OK && native.value == nil {
-		return result
+		return
 	}
 	result.Version = uint64(native.version)
 	if native.value != nil {
@@ -200,7 +201,6 @@ func decode(kind Kind, native *C.struct_godwit_result) (result Result) {
 			result.TTL = time.Millisecond
 		}
 	}
-	return result
 }
 
 // isUnitMissing reports whether a duration is shorter than the library can tell. A plain number

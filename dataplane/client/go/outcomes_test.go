@@ -66,7 +66,7 @@ func TestACallThatIsAloneIsInterruptedToo(t *testing.T) {
 		waitUntil(t, "nobody watches the socket", func() bool {
 			must(c.Get(ctx, "n"))
 			_, isWatched := c.Watch()
-			return !isWatched
+			return !isWatched && (c.HasPolled() || runtime.GOMAXPROCS(0) == 1)
 		})
 		resume := stopNode(t)
 		cancellable, cancel := context.WithCancel(ctx)

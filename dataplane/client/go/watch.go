@@ -4,11 +4,9 @@
 
 // This file gives the library its turns: when a datagram arrives, and when its timer is due.
 //
-// At most one goroutine watches a handle's socket, in Go's network poller, and collects the results
-// of all calls. Usually that is a goroutine of the handle. But passing a result on wakes a second
-// thread, which a call that is alone can save. So the handle's goroutine ends after such a call, and
-// the next caller that is alone watches the socket itself. It cannot see its context meanwhile, so
-// the timer soon makes it leave the socket to a new goroutine.
+// While calls wait, a goroutine of the handle watches the socket in Go's network poller, and collects
+// the results of all calls. It is also the sender for the calls that these results cause. alone.go
+// has the one exception, in which a caller watches the socket itself.
 
 package godwit
 
@@ -20,8 +18,6 @@ import (
 )
 
 const (
-	// A caller watches the socket for at most this long.
-	maxCallerWatch = 5 * time.Millisecond
 	// While no call waits, the library gets its turns on time for this long, and then one in each
 	// idlePause. That is enough to renew a ticket, and cheap while the cluster is down.
 	maxIdleWork = 2 * time.Second
@@ -30,17 +26,16 @@ const (
 
 // The handle's lock protects a watcher.
 type watcher struct {
+	socket int
 	// This is an epoll set with only the socket. Go's poller would also wake for each datagram
-	// that has left, if it had the socket itself.
+	// that has left, if it had the socket itself. The entry is one-shot, so that datagrams wake no
+	// thread while the handle's goroutine is at work.
 	events   *os.File
 	raw      syscall.RawConn
 	watching sync.WaitGroup
 
-	isWatched bool
-	caller    *call // This call's goroutine watches, or else it is nil.
-	wasAlone  bool  // The latest call was the client's only one.
-	// A read deadline in the past is ending the watch of the caller.
-	isRelieved bool
+	isWatched bool // The handle's goroutine runs.
+	loner
 
 	timer     *time.Timer
 	timerAt   time.Time // This is zero while the timer is stopped.
@@ -52,9 +47,10 @@ func (h *handle) openWatcher(socket int) error {
 	if err != nil {
 		return err
 	}
-	if err = syscall.EpollCtl(fd, syscall.EPOLL_CTL_ADD, socket, &syscall.EpollEvent{Events: syscall.EPOLLIN}); err == nil {
+	if err = syscall.EpollCtl(fd, syscall.EPOLL_CTL_ADD, socket, &syscall.EpollEvent{Events: syscall.EPOLLONESHOT}); err == nil {
 		err = syscall.SetNonblock(fd, true)
 	}
+	h.socket = socket
 	h.events = os.NewFile(uintptr(fd), "godwit")
 	if err == nil {
 		h.raw, err = h.events.SyscallConn()
@@ -79,92 +75,104 @@ func (h *handle) closeWatcher() {
 }
 
 func (h *handle) onTimer() {
-	h.lock.Lock()
-	defer h.lock.Unlock()
-	if h.isClosed {
+	h.enter()
+	defer h.leave()
+	h.timerAt = time.Time{}
+	if h.isClosed || h.isPolled {
 		return
 	}
-	h.timerAt = time.Time{}
-	h.relieveCaller()
 	h.collect()
+	h.dozers.look(time.Now())
 	h.plan()
 }
 
-// onReadable returns whether the watch is over.
-func (h *handle) onReadable(uintptr) bool {
-	h.lock.Lock()
-	defer h.lock.Unlock()
-	if h.isClosed {
-		return true
+// watch is the handle's goroutine.
+func (h *handle) watch() {
+	defer h.watching.Done()
+	// Read fails only once the handle is closed, and the socket stays open until this goroutine ends.
+	_ = h.raw.Read(func(events uintptr) (isOver bool) {
+		// Only taking the event disarms the entry. An event that is left in the set would also keep
+		// the kernel from telling Go's poller of the datagram again.
+		var event [1]syscall.EpollEvent
+		if count, _ := syscall.EpollWait(int(events), event[:], 0); count > 0 && !h.serve() {
+			return true
+		}
+		event[0].Events = syscall.EPOLLIN | syscall.EPOLLONESHOT
+		_ = syscall.EpollCtl(int(events), syscall.EPOLL_CTL_MOD, h.socket, &event[0])
+		return false
+	})
+}
+
+// serve collects results, and sends the calls that follow from them, until no more results have come.
+// It returns whether the socket must still be watched.
+func (h *handle) serve() bool {
+	h.enter()
+	defer h.leave()
+	for !h.isClosed {
+		isSender, before := h.becomeSender(), h.waiting
+		h.collect()
+		// Callers that have their results often call again at once. A single one has nobody to wait for.
+		expectsCalls := h.waiting < before && before > 1
+		if isSender {
+			h.sendAfterResults(expectsCalls)
+		}
+		if h.isWatched = h.plan(); !h.isWatched || !expectsCalls {
+			return h.isWatched
+		}
 	}
-	h.collect()
-	if h.caller != nil && h.caller.left == 0 {
-		return true
-	}
-	return !h.plan()
+	return false
 }
 
 // The methods below need the lock.
 
-// beginWatch reserves the socket for a caller, or with nil for a new goroutine. watch must follow.
-func (h *handle) beginWatch(caller *call) {
-	h.isWatched, h.caller = true, caller
-	h.watching.Add(1)
-}
-
-// watch releases the lock while it waits.
-func (h *handle) watch() {
-	h.lock.Unlock()
-	_ = h.raw.Read(h.onReadable) // An error means that the caller is relieved, or the handle closed.
-	h.lock.Lock()
-	if h.isRelieved {
-		_ = h.events.SetReadDeadline(time.Time{})
+// sendAfterResults releases the lock while it gathers calls.
+func (h *handle) sendAfterResults(expectsCalls bool) {
+	if expectsCalls {
+		h.leave()
+		h.gather()
+		h.enter()
+		h.loneCalls = 0
 	}
-	h.isWatched, h.caller, h.isRelieved = false, nil, false
-	if !h.isClosed {
-		h.plan()
-	}
-	h.watching.Done()
-}
-
-func (h *handle) relieveCaller() {
-	if h.caller != nil && !h.isRelieved {
-		h.isRelieved = true
-		_ = h.events.SetReadDeadline(time.Unix(1, 0))
+	h.hasSender.Store(false)
+	if h.stack.Load() != nil || len(h.cancelled) > 0 {
+		h.flush(time.Now())
 	}
 }
 
 // plan follows each use of the library. It sets the timer, makes sure that the socket is watched if
-// that is needed, and returns whether it is needed.
+// that is needed, and returns whether it is needed. A caller that polls does all this when it stops.
 func (h *handle) plan() bool {
+	if h.isClosed || h.isPolled {
+		return false
+	}
 	now, wait := time.Now(), h.dueIn()
 	isBusy := wait >= 0 && wait <= idlePause
-	if len(h.waiting) > 0 || !isBusy {
+	if h.waiting > 0 || !isBusy {
 		h.idleSince = time.Time{}
 	} else if h.idleSince.IsZero() {
 		h.idleSince = now
 	} else if now.Sub(h.idleSince) > maxIdleWork {
 		wait = idlePause
 	}
-	if h.caller != nil && h.caller.left == 0 { // Another goroutine has collected its result.
-		h.relieveCaller()
-	} else if h.caller != nil && wait > maxCallerWatch {
-		wait = maxCallerWatch
-	}
-	if wait >= 0 {
+	if wait = sooner(wait, h.dozers.dueIn(now)); wait >= 0 {
 		h.advanceTimer(now, wait)
 	}
 
-	needsWatch := len(h.waiting) > 0 || isBusy || !h.wasAlone
+	needsWatch := h.waiting > 0 || isBusy
 	if needsWatch && !h.isWatched {
-		h.beginWatch(nil)
-		go func() {
-			h.lock.Lock()
-			defer h.lock.Unlock()
-			h.watch()
-		}()
+		h.isWatched = true
+		h.watching.Add(1)
+		go h.watch()
 	}
 	return needsWatch
+}
+
+// sooner returns the shorter of two waits, of which a negative one never ends.
+func sooner(a, b time.Duration) time.Duration {
+	if a < 0 || b >= 0 && b < a {
+		return b
+	}
+	return a
 }
 
 // advanceTimer never postpones the timer, because changing it for each call costs more than a
