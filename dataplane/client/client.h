@@ -17,6 +17,7 @@
 #include "dataplane/client/client_session.h"
 #include "dataplane/client/client_socket.h"
 #include "dataplane/client/client_transfer.h"
+#include "dataplane/client/client_values.h"
 #include "dataplane/client/client_world.h"
 #include "dataplane/client/godwit.h"
 
@@ -39,15 +40,6 @@ struct client_ping {
 	uint64_t sent_us;     /* the last attempt, then the one that was answered */
 	uint64_t answered_us; /* 0 = not yet */
 };
-
-/* A block holds one or more values of the results of a blocking call. */
-struct client_value {
-	struct client_value *next;
-	uint8_t bytes[];
-};
-
-/* A handle keeps the memory of so many finished GETs, because malloc() is slow for a batch. */
-#define CLIENT_SPARES_MAX 256u
 
 struct godwit {
 	struct client_world world;
@@ -100,10 +92,7 @@ struct godwit {
 
 	struct client_collector collector;
 	struct client_ping ping;
-	struct client_value *values; /* of the last blocking call */
-	/* The next value is copied here, if it has at most 'value_room' bytes. */
-	uint8_t *value_at;
-	size_t value_room;
+	struct client_values values; /* of the last blocking call */
 	size_t blocked;              /* operations the present blocking call waits for */
 	bool is_in_callback;
 	/* client_segment_allow_batches() sets this. */
@@ -113,8 +102,7 @@ struct godwit {
 	uint64_t refused_ticket_us; /* The first ticket that was refused in a row was fetched then. */
 	bool has_copies; /* a node has said so: a partition without an owner may soon have one */
 	struct godwit_stats stats;
-	uint32_t spare_count;
-	struct client_operation *spares[CLIENT_SPARES_MAX];
+	struct client_spares spares;
 };
 
 /* Returns how long the present call may last. A handle without a map may still be opening. */
@@ -155,11 +143,9 @@ enum godwit_status client_open_in(struct godwit **client, struct godwit_cluster 
  */
 void client_begin_call(struct godwit *client);
 
-/* Accepts an operation like godwit_submit(); without a callback 'context' is a struct godwit_result
- * to be filled, and the operation counts in client->blocked.
- */
+/* Accepts an operation like godwit_submit(). That of a blocking call counts in client->blocked. */
 enum godwit_status client_submit(struct godwit *client, const struct godwit_operation *wanted,
-				 godwit_callback *callback, void *context);
+				 const struct client_caller *caller);
 
 /* Queues 'operation', which is in no queue and no request, where it is routed to; without a route
  * it waits.
@@ -207,9 +193,6 @@ void client_wait(struct godwit *client, uint64_t deadline_us);
 
 /* The present time, also noted in client->now_us. */
 uint64_t client_now_us(struct godwit *client);
-
-/* Frees a list of values that a blocking call has returned. Accepts NULL. */
-void client_values_free(struct client_value *values);
 
 /* Returns the result of an operation that has failed. Its version is not 0, because a caller may pass
  * it to a delete, for which 0 means any version.

@@ -29,9 +29,10 @@ static enum godwit_status submit_when_possible(struct godwit *client,
 					       const struct godwit_operation *operation,
 					       struct godwit_result *result)
 {
+	const struct client_caller caller = { CLIENT_CALLER_BLOCKS, .result = result };
 	enum godwit_status status;
 
-	while ((status = client_submit(client, operation, NULL, result)) == GODWIT_BUSY) {
+	while ((status = client_submit(client, operation, &caller)) == GODWIT_BUSY) {
 		client_flush(client);
 		client_wait(client, CLIENT_FOREVER);
 	}
@@ -42,14 +43,13 @@ static enum godwit_status submit_when_possible(struct godwit *client,
  * point into them, so it frees them only when it has copied all its arguments. A call from a
  * callback is refused, and takes nothing.
  */
-static struct client_value *take_last_values(struct godwit *client)
+static struct client_values take_last_values(struct godwit *client)
 {
-	struct client_value *values = client->values;
+	const struct client_values values = client->values;
 
 	if (client->is_in_callback)
-		return NULL;
-	client->values = NULL;
-	client->value_room = 0;
+		return (struct client_values){ 0 };
+	client->values = (struct client_values){ 0 };
 	return values;
 }
 
@@ -96,7 +96,7 @@ static void submit_in_order(struct godwit *client, describe_operation *describe,
 static size_t run(struct godwit *client, describe_operation *describe, const void *source,
 		  size_t count, struct godwit_result *results)
 {
-	struct client_value *last_values = take_last_values(client);
+	struct client_values last_values = take_last_values(client);
 	size_t ok_count = 0;
 
 	if (client->is_in_callback) {
@@ -111,7 +111,7 @@ static size_t run(struct godwit *client, describe_operation *describe, const voi
 		for (size_t i = 0; i < count; i++)
 			submit_one(client, describe, source, i, results);
 	}
-	client_values_free(last_values);
+	client_values_fini(&last_values);
 	while (client->blocked)
 		wait_for_one(client);
 	while (client_login_is_worth_waiting(&client->login, client->now_us))

@@ -1,76 +1,76 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Implements godwit_enqueue(), godwit_collect() and godwit_cancel_tags() with a callback of the library's own. */
+/* Implements godwit_enqueue(), godwit_collect() and godwit_cancel_tags(). */
 #include "dataplane/client/client_collect.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "dataplane/client/client.h"
 
-/* This is allocated with its operation, so that the outcome of a write never lacks memory. */
-struct client_kept {
-	STAILQ_ENTRY(client_kept) link;
-	struct client_collector *collector;
-	struct godwit_completion completion;
-	void *value;
+struct kept {
+	struct godwit_result result;
+	/* No later result has its value in this block, which may be NULL. */
+	struct client_value *block;
 };
 
-static void free_all(struct client_kept_list *list)
-{
-	struct client_kept *kept;
-
-	while ((kept = STAILQ_FIRST(list))) {
-		STAILQ_REMOVE_HEAD(list, link);
-		free(kept->value);
-		free(kept);
-	}
-}
+static_assert(sizeof(struct kept) <= CLIENT_OPERATION_ROOM_MIN);
 
 void client_collector_init(struct client_collector *collector)
 {
-	STAILQ_INIT(&collector->finished);
-	STAILQ_INIT(&collector->collected);
+	TAILQ_INIT(&collector->finished);
+}
+
+void client_collector_keep(struct client_collector *collector, struct client_operation *operation,
+			   const struct godwit_result *result)
+{
+	struct client_values *values = &collector->values;
+	struct kept kept = { client_values_keep(values, operation->transfer, result, SIZE_MAX),
+			     nullptr };
+
+	kept.block = values->closed;
+	values->closed = nullptr;
+	memcpy(operation->bytes, &kept, sizeof(kept));
+	TAILQ_INSERT_TAIL(&collector->finished, operation, list_link);
+	collector->finished_count++;
+}
+
+/* Takes out the oldest result, and returns its operation. */
+static struct client_operation *take_oldest(struct client_collector *collector,
+					    struct godwit_completion *completion)
+{
+	struct client_operation *operation = TAILQ_FIRST(&collector->finished);
+	struct kept kept;
+
+	memcpy(&kept, operation->bytes, sizeof(kept));
+	*completion = (struct godwit_completion){ operation->caller.tag, kept.result };
+	if (kept.block) {
+		assert(!kept.block->next); /* A result closes at most one block. */
+		kept.block->next = collector->collected;
+		collector->collected = kept.block;
+	}
+	TAILQ_REMOVE(&collector->finished, operation, list_link);
+	collector->finished_count--;
+	return operation;
 }
 
 void client_collector_fini(struct client_collector *collector)
 {
-	free_all(&collector->finished);
-	free_all(&collector->collected);
-}
+	struct godwit_completion dropped;
 
-static void keep(void *context, const struct godwit_result *result)
-{
-	struct client_kept *kept = context;
-	struct godwit_result *copy = &kept->completion.result;
-
-	*copy = *result;
-	if (result->value) {
-		kept->value = malloc(result->value_size + 1);
-		if (kept->value)
-			copy->value = memcpy(kept->value, result->value, result->value_size);
-		else
-			*copy = client_failure(GODWIT_NO_MEMORY);
-	}
-	STAILQ_INSERT_TAIL(&kept->collector->finished, kept, link);
-	kept->collector->finished_count++;
+	while (collector->finished_count > 0)
+		free(take_oldest(collector, &dropped));
+	client_values_free(collector->collected);
+	client_values_fini(&collector->values);
 }
 
 static enum godwit_status enqueue(struct godwit *client, const struct godwit_operation *operation,
 				  uint64_t tag)
 {
-	struct client_kept *kept;
-	enum godwit_status status;
-
 	if (client->pending + client->collector.finished_count >= client->pending_max)
 		return GODWIT_BUSY;
-	kept = malloc(sizeof(*kept));
-	if (!kept)
-		return GODWIT_NO_MEMORY;
-	*kept = (struct client_kept){ .collector = &client->collector, .completion.tag = tag };
-	status = client_submit(client, operation, keep, kept);
-	if (status != GODWIT_OK)
-		free(kept);
-	return status;
+	return client_submit(client, operation,
+			     &(struct client_caller){ CLIENT_CALLER_COLLECTS, .tag = tag });
 }
 
 /* One of 'operations' and 'keys' is NULL. */
@@ -111,19 +111,18 @@ size_t godwit_enqueue_gets(struct godwit *client, const struct godwit_key *keys,
 size_t godwit_collect(struct godwit *client, struct godwit_completion *completions, size_t room)
 {
 	struct client_collector *collector = &client->collector;
-	struct client_kept *kept;
 	size_t count = 0;
 
 	if (client->is_in_callback)
 		return 0;
-	free_all(&collector->collected);
+	client_values_free(collector->collected);
+	collector->collected = nullptr;
+	if (collector->finished_count == 0)
+		collector->values.used = 0;
 	godwit_process(client);
-	while (count < room && (kept = STAILQ_FIRST(&collector->finished))) {
-		STAILQ_REMOVE_HEAD(&collector->finished, link);
-		STAILQ_INSERT_TAIL(&collector->collected, kept, link);
-		collector->finished_count--;
-		completions[count++] = kept->completion;
-	}
+	while (count < room && collector->finished_count > 0)
+		client_operation_destroy(take_oldest(collector, &completions[count++]),
+					 &client->spares);
 	return count;
 }
 
@@ -159,16 +158,15 @@ void godwit_cancel_tags(struct godwit *client, const uint64_t *tags, size_t coun
 	client_begin_call(client);
 	operation = TAILQ_FIRST(&client->live);
 	while (operation && left > 0) {
-		const struct client_kept *kept =
-			operation->callback == keep ? operation->context : NULL;
+		const bool is_enqueued = operation->caller.kind == CLIENT_CALLER_COLLECTS;
 
-		if (kept &&
-		    bsearch(&kept->completion.tag, tags, count, sizeof(*tags), compare_tags)) {
+		if (is_enqueued &&
+		    bsearch(&operation->caller.tag, tags, count, sizeof(*tags), compare_tags)) {
 			cancel(client, operation);
 			left--;
 			operation = staying ? staying : TAILQ_FIRST(&client->live);
 		} else {
-			staying = kept ? operation : staying;
+			staying = is_enqueued ? operation : staying;
 			operation = TAILQ_NEXT(operation, live_link);
 		}
 	}

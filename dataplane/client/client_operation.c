@@ -26,6 +26,9 @@ static_assert(GODWIT_TTL_MS_MAX == WIRE_TTL_MS_MAX, "so is the longest time to l
 #define WITH_FLAGS 0x100u
 #define WITH_TYPE 0x400u
 
+/* A handle that has had this many operations pending at once keeps less than 1 MB of spares. */
+static constexpr uint32_t SPARES_MAX = 2048;
+
 static bool has_flags(const struct godwit_operation *wanted)
 {
 	return wanted->opcode & WITH_FLAGS;
@@ -159,44 +162,74 @@ static struct wire_request_op wire_view(const struct godwit_operation *wanted, u
 	return op;
 }
 
-struct client_operation *client_operation_make(const struct wire_request_op *op,
-					       uint32_t value_size)
+static void init(struct client_operation *made, const struct wire_request_op *op,
+		 uint32_t value_size)
 {
-	size_t wire_size = wire_request_op_size(op) + value_size;
-	struct client_operation *made = malloc(sizeof(*made) + wire_size);
+	const size_t wire_size = wire_request_op_size(op) + value_size;
 
-	if (!made)
-		return NULL;
 	*made = (struct client_operation){ .opcode = op->opcode,
 					   .is_write = wire_opcode_rule(op->opcode)->is_write,
 					   .value_size = value_size,
 					   .key_size = op->key_size,
-					   .key_room = op->key_size,
 					   .wire_size = (uint32_t)wire_size };
 	made->key_offset = (uint16_t)(wire_size - op->key_size - value_size);
 	made->wire = made->bytes;
 	wire_request_op_write(made->wire, op);
 	wire_put_u32(made->wire + 4, value_size);
+}
+
+struct client_operation *client_operation_make(const struct wire_request_op *op,
+					       uint32_t value_size)
+{
+	struct client_operation *made =
+		malloc(sizeof(*made) + wire_request_op_size(op) + value_size);
+
+	if (made)
+		init(made, op, value_size);
 	return made;
 }
 
-bool client_operation_reuse(struct client_operation *spare, const struct godwit_operation *wanted)
+static struct client_operation *take_spare(struct client_spares *spares)
 {
-	const struct wire_request_op op = { .opcode = WIRE_GET,
-					    .key = wanted->key,
-					    .key_size = (uint16_t)wanted->key_size };
-	const uint16_t key_room = spare->key_room;
+	struct client_operation *spare = spares->first;
 
-	if (wanted->opcode != GODWIT_OP_GET || wanted->key_size > key_room || !is_valid(wanted))
-		return false;
-	*spare = (struct client_operation){ .opcode = WIRE_GET,
-					    .key_size = op.key_size,
-					    .key_offset = WIRE_REQUEST_OP_SIZE,
-					    .key_room = key_room,
-					    .wire_size = (uint32_t)wire_request_op_size(&op),
-					    .wire = spare->bytes };
-	wire_request_op_write(spare->wire, &op);
-	return true;
+	spares->first = TAILQ_NEXT(spare, list_link);
+	spares->count--;
+	return spare;
+}
+
+/* Makes the operation of a caller, in the memory of a spare if it is small. */
+static struct client_operation *make_with_room(const struct wire_request_op *op,
+					       uint32_t value_size, struct client_spares *spares)
+{
+	struct client_operation *made;
+
+	if (wire_request_op_size(op) + value_size > CLIENT_OPERATION_ROOM_MIN)
+		return client_operation_make(op, value_size);
+	made = spares->first ? take_spare(spares)
+			     : malloc(sizeof(*made) + CLIENT_OPERATION_ROOM_MIN);
+	if (!made)
+		return nullptr;
+	init(made, op, value_size);
+	made->is_small = true;
+	return made;
+}
+
+void client_operation_destroy(struct client_operation *operation, struct client_spares *spares)
+{
+	if (!operation->is_small || spares->count == SPARES_MAX) {
+		free(operation);
+		return;
+	}
+	TAILQ_NEXT(operation, list_link) = spares->first;
+	spares->first = operation;
+	spares->count++;
+}
+
+void client_spares_fini(struct client_spares *spares)
+{
+	while (spares->first)
+		free(take_spare(spares));
 }
 
 /* Only the bytes become a META. The library goes on treating the operation as the store that is in it. */
@@ -221,7 +254,8 @@ static void add_date(struct client_operation *made, struct wire_request_op op, u
 }
 
 enum godwit_status client_operation_create(struct client_operation **operation,
-					   const struct godwit_operation *wanted)
+					   const struct godwit_operation *wanted,
+					   struct client_spares *spares)
 {
 	struct client_operation *made;
 	struct wire_request_op op;
@@ -243,7 +277,8 @@ enum godwit_status client_operation_create(struct client_operation **operation,
 			     : 0;
 	is_hash = (wanted->opcode & WITH_TYPE) && op.opcode != WIRE_GET &&
 		  (wanted->delta & GODWIT_ITEM_HASH);
-	made = client_operation_make(&op, value_size + flags_size + (is_hash ? WIRE_META_SIZE : 0));
+	made = make_with_room(&op, value_size + flags_size + (is_hash ? WIRE_META_SIZE : 0),
+			      spares);
 	if (!made)
 		return GODWIT_NO_MEMORY;
 	if (value_size > 0)

@@ -25,6 +25,38 @@ struct client_query;
 
 TAILQ_HEAD(client_operation_list, client_operation);
 
+/* A caller's operation has room for at least this many bytes. So the memory of a small one can serve
+ * any other small one, and each can keep its result there.
+ */
+constexpr size_t CLIENT_OPERATION_ROOM_MIN = 192;
+
+enum client_caller_kind : uint8_t {
+	CLIENT_CALLER_BLOCKS,
+	CLIENT_CALLER_IS_CALLED,
+	CLIENT_CALLER_COLLECTS,
+};
+
+/* This says who gets the result of an operation. */
+struct client_caller {
+	enum client_caller_kind kind;
+	godwit_callback *callback;
+	union {
+		/* A blocking call waits until this is filled. */
+		struct godwit_result *result;
+		void *context;
+		/* godwit_collect() returns this number with the result. */
+		uint64_t tag;
+	};
+};
+
+/* A handle keeps the memory of small operations that have ended, because malloc() is slow for many
+ * at once.
+ */
+struct client_spares {
+	struct client_operation *first;
+	uint32_t count;
+};
+
 /* Always in the client's list of live operations, which is sorted by deadline, and in one more
  * place at most: the queue of a session, a request, or the client's list of those that wait for a
  * route. In none of them its outcome is settled, and told by the next godwit_process().
@@ -52,8 +84,7 @@ struct client_operation {
 	uint64_t not_before_us; /* in the list of those that wait for a route */
 	uint64_t deadline_us;
 	uint32_t early_us; /* The caller gives up this long before the deadline. */
-	godwit_callback *callback;
-	void *context;
+	struct client_caller caller;
 	struct client_query *query;       /* the write that it asks about, or NULL */
 	struct client_transfer *transfer; /* that brings its value in parts, or NULL */
 	struct client_transfer *part_of;  /* NULL for all that callers have made */
@@ -68,7 +99,7 @@ struct client_operation {
 	uint32_t value_size;
 	uint16_t key_size;
 	uint16_t key_offset;
-	uint16_t key_room; /* 'bytes' can hold a GET with a key of this size. */
+	bool is_small; /* 'bytes' has room for exactly CLIENT_OPERATION_ROOM_MIN. */
 	uint32_t wire_size;
 	/* A PUT_PART leaves its last part.size bytes in the whole value, here. Others have NULL. */
 	const uint8_t *tail;
@@ -110,17 +141,18 @@ static inline uint8_t *client_operation_value(struct client_operation *operation
 struct client_operation *client_operation_make(const struct wire_request_op *op,
 					       uint32_t value_size);
 
-/* A checked copy of 'wanted' with nothing but itself set, owned by the caller, who frees it by
- * free(). GODWIT_OK, or GODWIT_INVALID_ARGUMENT, GODWIT_TOO_LARGE (no node takes such a
+/* A checked copy of 'wanted' with nothing but itself set, owned by the caller, who ends it by
+ * client_operation_destroy(). GODWIT_OK, or GODWIT_INVALID_ARGUMENT, GODWIT_TOO_LARGE (no node takes such a
  * value), GODWIT_NO_MEMORY.
  */
 enum godwit_status client_operation_create(struct client_operation **operation,
-					   const struct godwit_operation *wanted);
+					   const struct godwit_operation *wanted,
+					   struct client_spares *spares);
 
-/* Makes 'wanted' in the memory of a finished operation, and returns true, if it is a valid plain GET
- * whose key fits there.
- */
-bool client_operation_reuse(struct client_operation *spare, const struct godwit_operation *wanted);
+/* Frees the operation, or keeps its memory among the spares. */
+void client_operation_destroy(struct client_operation *operation, struct client_spares *spares);
+
+void client_spares_fini(struct client_spares *spares);
 
 /* The higher bits of a client's opcode only choose a variant. */
 static inline uint8_t wire_opcode_of(const struct godwit_operation *wanted)

@@ -209,6 +209,41 @@ static void cancelling_by_tag_passes_the_parts_of_large_values(void)
 	fake_server_destroy(fake);
 }
 
+/* The application always leaves some results for later, while their values fill many blocks. */
+static void values_outlive_the_blocks_of_earlier_results(void)
+{
+	constexpr uint32_t KEYS = 50;
+	constexpr uint32_t BACKLOG = 30;
+	constexpr uint32_t ROOM = 7;
+	struct fake_server *fake = open_with(0);
+	struct godwit_completion done[ROOM];
+	uint8_t value[FAKE_VALUE_MAX];
+	uint64_t next = 0;
+
+	for (uint8_t key = 0; key < KEYS; key++)
+		CU_ASSERT_EQUAL(godwit_set(fake->client, &key, 1, memset(value, key, sizeof(value)),
+					   key * 23u, GODWIT_NO_TTL, NULL),
+				GODWIT_OK);
+	for (uint32_t round = 0; round < 200; round++) {
+		for (; next < BACKLOG + round * ROOM; next++) {
+			const uint8_t key = (uint8_t)(next % KEYS);
+
+			godwit_enqueue_gets(fake->client, &(struct godwit_key){ &key, 1 }, 1, next,
+					    NULL);
+		}
+		fake_server_settle(fake);
+		CU_ASSERT_EQUAL_FATAL(godwit_collect(fake->client, done, ROOM), ROOM);
+		for (uint32_t i = 0; i < ROOM; i++) {
+			const struct godwit_result *result = &done[i].result;
+
+			memset(value, (int)(done[i].tag % KEYS), sizeof(value));
+			CU_ASSERT_FATAL(result->value_size == done[i].tag % KEYS * 23 &&
+					memcmp(result->value, value, result->value_size) == 0);
+		}
+	}
+	fake_server_destroy(fake);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -220,6 +255,7 @@ int main(void)
 		UNIT_TEST(cancelling_does_not_call_an_executed_write_unsent),
 		UNIT_TEST(a_failed_read_does_not_hide_its_executed_touch),
 		UNIT_TEST(cancelling_by_tag_passes_the_parts_of_large_values),
+		UNIT_TEST(values_outlive_the_blocks_of_earlier_results),
 		{ NULL, NULL },
 	};
 

@@ -74,11 +74,43 @@ static void writes_without_memory_are_done_or_told_not_to_be(void)
 	fake_server_destroy(fake);
 }
 
+/* Only the datagrams need memory, so none may be had while results are made and collected. */
+static void small_operations_and_their_results_need_no_allocation(void)
+{
+	constexpr uint32_t COUNT = 100;
+	struct fake_server *fake = fake_server_create(1, 1, 16);
+	struct godwit_operation operations[COUNT];
+	struct godwit_completion done[COUNT];
+
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, NULL), GODWIT_OK);
+	CU_ASSERT_EQUAL(godwit_set(fake->client, "k", 1, "v", 1, GODWIT_NO_TTL, NULL), GODWIT_OK);
+	for (uint32_t i = 0; i < COUNT; i++)
+		operations[i] = i % 2 ? (struct godwit_operation){ GODWIT_OP_GET, "k", 1, .value = NULL }
+				      : (struct godwit_operation){ GODWIT_OP_SET, "k", 1, .value = "v",
+								   .value_size = 1 };
+	for (uint32_t round = 0; round < 3; round++) {
+		if (round > 0)
+			memory_fail_after(0, true);
+		CU_ASSERT_EQUAL(godwit_enqueue(fake->client, operations, COUNT, 0, NULL), COUNT);
+		memory_fail_no_more();
+		godwit_flush(fake->client);
+		fake_server_turn(fake);
+		if (round > 0)
+			memory_fail_after(0, true);
+		CU_ASSERT_EQUAL_FATAL(godwit_collect(fake->client, done, COUNT), COUNT);
+		CU_ASSERT_EQUAL(memory_fail_no_more(), 0);
+		for (uint32_t i = 0; i < COUNT; i++)
+			CU_ASSERT_EQUAL(done[i].result.status, GODWIT_OK);
+	}
+	fake_server_destroy(fake);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_client_that_cannot_be_opened_leaves_nothing),
 		UNIT_TEST(writes_without_memory_are_done_or_told_not_to_be),
+		UNIT_TEST(small_operations_and_their_results_need_no_allocation),
 		{ NULL, NULL },
 	};
 
