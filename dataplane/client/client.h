@@ -7,6 +7,7 @@
 
 #include "dataplane/client/client_address.h"
 #include "dataplane/client/client_collect.h"
+#include "dataplane/client/client_hold.h"
 #include "dataplane/client/client_known.h"
 #include "dataplane/client/client_login.h"
 #include "dataplane/client/client_map.h"
@@ -76,6 +77,9 @@ struct godwit {
 	uint64_t reroute_us;                   /* when the first of them is due */
 	uint32_t pending;
 	struct client_request_list outbox;
+	struct client_hold hold;
+	/* A request could not be allocated, and is tried again at this time. */
+	uint64_t allocate_again_us;
 	uint32_t charged;                      /* of socket.room, by all requests */
 	struct client_value_sizes value_sizes; /* of what was read lately, or written before that */
 
@@ -95,8 +99,6 @@ struct godwit {
 	struct client_values values; /* of the last blocking call */
 	size_t blocked;              /* operations the present blocking call waits for */
 	bool is_in_callback;
-	/* client_segment_allow_batches() sets this. */
-	bool has_long_batches;
 	bool saw_foreign_version;
 	bool is_refused; /* the last handshake that has ended was refused */
 	uint64_t refused_ticket_us; /* The first ticket that was refused in a row was fetched then. */
@@ -182,7 +184,7 @@ void client_complete_later(struct godwit *client, struct client_operation *opera
 void client_send(struct godwit *client, struct node_address address, const uint8_t *bytes,
 		 size_t size);
 
-/* Sends what is queued, as far as the flight limits allow. */
+/* Sends what is queued, as far as the flight limits and client_hold.h allow. */
 void client_flush(struct godwit *client);
 
 /* One round of everything godwit_process() does. */

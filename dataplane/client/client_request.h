@@ -52,6 +52,7 @@ struct client_request {
 	bool is_fence;
 	uint32_t reply_size_max;
 	uint32_t frames;             /* that it is charged for */
+	uint32_t weight;             /* its part of the session's congestion window */
 	struct client_segments *cut; /* NULL unless it is long */
 	/* The request is one long write, and 'bytes' has only its header. */
 	bool is_long_write;

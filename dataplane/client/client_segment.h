@@ -31,14 +31,11 @@ struct client_segments {
 bool client_segment_suits(const struct client_session *session,
 			  const struct client_operation *operation);
 
-/* Lets several operations that store values share a long request, or ends that. It saves most of
- * the sealing and of the replies, but a lost segment loses them all. So it is for fast networks.
+/* Returns the bytes that a request of several operations that store values may have now. A long one
+ * saves most of the sealing and of the replies, but a lost segment loses all its operations. So it is
+ * allowed only while the path loses nothing and the node keeps up.
  */
-void client_segment_allow_batches(struct godwit *client, bool is_allowed);
-
-/* Returns the bytes that a request of several such operations may have now. */
-uint32_t client_segment_batch_size(const struct godwit *client,
-				   const struct client_session *session);
+uint32_t client_segment_batch_size(const struct client_session *session);
 
 /* Cuts a datagram, sealed if the handle is, for a path that takes 'path_size' bytes. The segments
  * get one size where padding allows it, so that those of equal datagrams can go to the kernel as

@@ -154,6 +154,8 @@ void client_session_enqueue(struct godwit *client, struct client_session *sessio
 		TAILQ_INSERT_TAIL(&session->queue, operation, list_link);
 	session->queue_count++;
 	session->queue_bytes += operation->wire_size;
+	if (client_operation_continues(operation))
+		client_hold_end(&client->hold);
 	client_session_start(client, session);
 }
 
@@ -326,14 +328,21 @@ static bool send_next(struct godwit *client, struct client_session *session,
 	return true;
 }
 
+static bool fills_request(const struct client_session *session, const struct client_session *carrier)
+{
+	return session->queue_count >= WIRE_OP_COUNT_MAX ||
+	       session->queue_bytes >= (TAILQ_FIRST(&session->queue)->is_write
+						? client_segment_batch_size(carrier)
+						: carrier->path.size_max);
+}
+
 void client_session_fill(struct godwit *client, struct client_session *session, bool only_full)
 {
 	struct client_session *carrier = client_session_carrier(client, session);
 
 	probe(client, session, carrier);
-	while (!only_full || session->queue_bytes >= client_segment_batch_size(client, carrier) ||
-	       session->queue_count >= WIRE_OP_COUNT_MAX) {
-		if (session->queue_count == 0 || !send_next(client, session, carrier))
+	while (session->queue_count > 0 && (!only_full || fills_request(session, carrier))) {
+		if (!send_next(client, session, carrier))
 			return;
 	}
 }
@@ -510,14 +519,17 @@ void client_session_tick(struct godwit *client, struct client_session *session)
 	TAILQ_REMOVE(&client->active, session, active_link);
 }
 
-uint64_t client_session_due_us(const struct godwit *client, struct client_session *session)
+uint64_t client_session_due_us(const struct godwit *client, struct client_session *session,
+			       uint64_t send_us)
 {
 	struct client_session *carrier = client_session_carrier(client, session);
 	const struct client_request *request;
 	uint64_t due_us = CLIENT_FOREVER;
 
-	if (can_send(client, session, carrier) || must_renew(client, session))
+	if (must_renew(client, session))
 		return 0;
+	if (can_send(client, session, carrier))
+		due_us = send_us;
 	if (is_write_waiting(client, session, carrier))
 		due_us = session->probe_after_us;
 	if (session->state == CLIENT_SESSION_IDLE && session->queue_count)

@@ -121,7 +121,7 @@ struct client_session {
 	struct client_request_list overtaken; /* a later one was answered; likewise */
 	struct client_request_list waiting; /* the server asked to wait; the one due first first */
 	struct client_request_list orphans; /* writes of a session the server forgot; likewise */
-	uint32_t flying;        /* requests in the outbox and in 'flight': what the window limits */
+	uint32_t flying;        /* the weight of the requests in the outbox and in 'flight' */
 	uint32_t losses_in_row; /* time-outs since the last answer */
 	uint64_t quiet_since_us; /* the last answer or time-out */
 };
@@ -206,8 +206,11 @@ void client_session_use_new_ticket(struct godwit *client);
  * is left to do.
  */
 void client_session_tick(struct godwit *client, struct client_session *session);
-/* When client_session_tick is to be called next, CLIENT_FOREVER if never. */
-uint64_t client_session_due_us(const struct godwit *client, struct client_session *session);
+/* When client_session_tick is to be called next, CLIENT_FOREVER if never. What is queued
+ * waits at least until 'send_us'.
+ */
+uint64_t client_session_due_us(const struct godwit *client, struct client_session *session,
+			       uint64_t send_us);
 
 /* Asks the node of an open session whether its cluster has copies by now. */
 void client_session_ask_features(struct godwit *client, struct client_session *session);

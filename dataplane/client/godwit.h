@@ -159,8 +159,8 @@ struct godwit_options {
  * the other answers at more than half of the seeds, so it finds a cluster that was created anew.
  *
  * GODWIT_OK: close '*client' with godwit_close(). Otherwise it is NULL: GODWIT_INVALID_ARGUMENT
- * (seeds or options, or no name has an address), GODWIT_NO_SERVER (no node answered within
- * connect_timeout_ms), GODWIT_VERSION_UNKNOWN, GODWIT_SYSTEM_ERROR, GODWIT_NO_MEMORY.
+ * (seeds or options), GODWIT_NO_SERVER (no node answered within connect_timeout_ms; errno is ENXIO
+ * if no name has an address, and otherwise ETIMEDOUT), GODWIT_VERSION_UNKNOWN, GODWIT_SYSTEM_ERROR, GODWIT_NO_MEMORY.
  */
 GODWIT_API enum godwit_status godwit_open(struct godwit **client, const char *seeds,
 					  const struct godwit_options *options);
@@ -460,7 +460,7 @@ GODWIT_API size_t godwit_set_many(struct godwit *client, const struct godwit_pai
 typedef void godwit_callback(void *context, const struct godwit_result *result);
 
 /* Accepts one operation; key and value are copied. Operations submitted one after the other share
- * datagrams. A datagram that is not full is sent by the next godwit_flush() or godwit_process().
+ * datagrams. A datagram that is not full is sent by godwit_flush() or godwit_process().
  *
  * GODWIT_OK: 'callback' will be called. Otherwise it will not be called, and nothing was sent:
  * GODWIT_INVALID_ARGUMENT, GODWIT_TOO_LARGE (over 16 MiB; the server's own limit may be lower, and is
@@ -470,7 +470,12 @@ GODWIT_API enum godwit_status godwit_submit(struct godwit *client,
 					    const struct godwit_operation *operation,
 					    godwit_callback *callback, void *context);
 
-/* Sends what was submitted, as far as in_flight_max, the socket's buffer and losses allow. */
+/* Sends what was submitted, as far as in_flight_max, the socket's buffer and losses allow.
+ *
+ * A busy handle lets its datagrams fill. With 16 or more pending operations, and over 32,000 a
+ * second, one that is not full waits for the replies to the last send, but at most 0.5 ms. The first
+ * godwit_process() after that sends it, and godwit_timeout_ms() tells of it.
+ */
 GODWIT_API void godwit_flush(struct godwit *client);
 
 /* Reads what has arrived, sends what is due, and calls callbacks. Never waits. Returns how many

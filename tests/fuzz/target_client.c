@@ -168,8 +168,9 @@ static void check_accounts(const struct godwit *client)
 			if (!request)
 				continue;
 			charged += request->charge;
-			flying += request->place == CLIENT_REQUEST_OUTBOX ||
-				  request->place == CLIENT_REQUEST_FLIGHT;
+			if (request->place == CLIENT_REQUEST_OUTBOX ||
+			    request->place == CLIENT_REQUEST_FLIGHT)
+				flying += request->weight;
 		}
 		FUZZ_CHECK(flying == session->flying);
 		FUZZ_CHECK(session->path.size_max <= session->datagram_size_max);

@@ -11,12 +11,9 @@
 #include "controlplane/ctl/bulk/admin_retry.h"
 #include "controlplane/ctl/data_client.h"
 #include "controlplane/util/printable.h"
-#include "dataplane/client/client_segment.h"
 
 #define SLICE_BYTES_MIN 2048u
 #define SLICE_BYTES_FIRST 8192u
-/* Only a fast network lets slices grow to this size. */
-#define SLICE_BYTES_FAST (512u << 10)
 #define SLICE_MS_MAX 1000u
 /* Bytes of an operation and its reply beside key and value, roughly. */
 #define OVERHEAD_SIZE 24u
@@ -96,7 +93,6 @@ static void adapt(struct transfer *transfer, size_t bytes, bool has_losses)
 	else if (transfer->took_ms > slice_ms / 2)
 		next = bytes * slice_ms / transfer->took_ms;
 	transfer->slice_bytes = MIN(MAX(next, SLICE_BYTES_MIN), TRANSFER_BYTES_MAX);
-	client_segment_allow_batches(transfer->client, transfer->slice_bytes >= SLICE_BYTES_FAST);
 }
 
 static bool may_pass(enum godwit_status status)

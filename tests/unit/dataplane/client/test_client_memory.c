@@ -89,14 +89,12 @@ static void small_operations_and_their_results_need_no_allocation(void)
 				      : (struct godwit_operation){ GODWIT_OP_SET, "k", 1, .value = "v",
 								   .value_size = 1 };
 	for (uint32_t round = 0; round < 3; round++) {
-		if (round > 0)
-			memory_fail_after(0, true);
+		memory_fail_after(round == 0 ? UINT32_MAX : 0, true);
 		CU_ASSERT_EQUAL(godwit_enqueue(fake->client, operations, COUNT, 0, NULL), COUNT);
 		memory_fail_no_more();
 		godwit_flush(fake->client);
 		fake_server_turn(fake);
-		if (round > 0)
-			memory_fail_after(0, true);
+		memory_fail_after(round == 0 ? UINT32_MAX : 0, true);
 		CU_ASSERT_EQUAL_FATAL(godwit_collect(fake->client, done, COUNT), COUNT);
 		CU_ASSERT_EQUAL(memory_fail_no_more(), 0);
 		for (uint32_t i = 0; i < COUNT; i++)

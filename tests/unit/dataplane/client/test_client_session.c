@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Handshakes, sessions the server forgets, and sequences inside the server's window. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -277,12 +278,12 @@ static void a_name_may_get_its_address_later(void)
 	fake_server_destroy(fake);
 }
 
-static void a_name_without_address_is_a_bad_argument(void)
+static void a_name_without_address_is_no_server(void)
 {
 	struct fake_server *fake = open_by_name(FAKE_NO_NODE, FAKE_NO_NODE, FAKE_NO_NODE);
 	struct godwit_options options = GODWIT_OPTIONS_INIT;
 
-	CU_ASSERT_EQUAL(fake_server_open(fake, NULL), GODWIT_INVALID_ARGUMENT);
+	CU_ASSERT(fake_server_open(fake, NULL) == GODWIT_NO_SERVER && errno == ENXIO);
 	options.no_wait = true;
 	fake->names_asked = 0;
 	CU_ASSERT_EQUAL(fake_server_open(fake, &options), GODWIT_OK);
@@ -567,7 +568,7 @@ int main(void)
 		UNIT_TEST(forged_grants_are_ignored),
 		UNIT_TEST(a_forgotten_session_is_opened_anew),
 		UNIT_TEST(a_name_may_get_its_address_later),
-		UNIT_TEST(a_name_without_address_is_a_bad_argument),
+		UNIT_TEST(a_name_without_address_is_no_server),
 		UNIT_TEST(names_are_looked_up_again_when_nobody_answers),
 		UNIT_TEST(a_write_repeated_into_a_forgotten_session_is_unknown),
 		UNIT_TEST(a_write_lost_after_a_restart_is_sent_again),
