@@ -196,12 +196,4 @@ void client_wait(struct godwit *client, uint64_t deadline_us);
 /* The present time, also noted in client->now_us. */
 uint64_t client_now_us(struct godwit *client);
 
-/* Returns the result of an operation that has failed. Its version is not 0, because a caller may pass
- * it to a delete, for which 0 means any version.
- */
-static inline struct godwit_result client_failure(enum godwit_status status)
-{
-	return (struct godwit_result){ .status = status, .version = GODWIT_NO_VERSION };
-}
-
 #endif

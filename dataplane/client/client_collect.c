@@ -25,7 +25,8 @@ void client_collector_keep(struct client_collector *collector, struct client_ope
 			   const struct godwit_result *result)
 {
 	struct client_values *values = &collector->values;
-	struct kept kept = { client_values_keep(values, operation->transfer, result, SIZE_MAX),
+	struct kept kept = { client_values_keep(values, client_transfer_value_of(operation), result,
+						SIZE_MAX),
 			     nullptr };
 
 	kept.block = values->closed;

@@ -154,6 +154,14 @@ void client_operation_destroy(struct client_operation *operation, struct client_
 
 void client_spares_fini(struct client_spares *spares);
 
+/* Returns the result of an operation that has failed. Its version is not 0, because a caller may pass
+ * it to a delete, for which 0 means any version.
+ */
+static inline struct godwit_result client_failure(enum godwit_status status)
+{
+	return (struct godwit_result){ .status = status, .version = GODWIT_NO_VERSION };
+}
+
 /* The higher bits of a client's opcode only choose a variant. */
 static inline uint8_t wire_opcode_of(const struct godwit_operation *wanted)
 {

@@ -328,7 +328,8 @@ static bool send_next(struct godwit *client, struct client_session *session,
 	return true;
 }
 
-static bool fills_request(const struct client_session *session, const struct client_session *carrier)
+static bool fills_request(const struct client_session *session,
+			  const struct client_session *carrier)
 {
 	return session->queue_count >= WIRE_OP_COUNT_MAX ||
 	       session->queue_bytes >= (TAILQ_FIRST(&session->queue)->is_write

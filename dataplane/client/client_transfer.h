@@ -63,6 +63,12 @@ struct client_transfer {
 
 TAILQ_HEAD(client_transfer_list, client_transfer);
 
+/* Returns where the operation's transfer has the block of its value, or NULL without a transfer. */
+static inline struct client_value **client_transfer_value_of(struct client_operation *operation)
+{
+	return operation->transfer ? &operation->transfer->value : nullptr;
+}
+
 /* If a handle's GETs keep finding values with the same number of parts, it requests that many parts
  * along with each GET. This saves a round trip.
  */

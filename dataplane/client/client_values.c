@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "dataplane/client/client.h"
+#include "dataplane/client/client_operation.h"
 
 /* A block has up to this many bytes for the values that are still awaited. */
 static constexpr size_t SPARE_SIZE_MAX = 16384;
@@ -31,8 +31,7 @@ static bool open_block(struct client_values *values, size_t size)
 	return true;
 }
 
-struct godwit_result client_values_keep(struct client_values *values,
-					struct client_transfer *transfer,
+struct godwit_result client_values_keep(struct client_values *values, struct client_value **whole,
 					const struct godwit_result *result, size_t awaited)
 {
 	const size_t size = roundup(MAX(result->value_size, 1), sizeof(uint64_t));
@@ -40,9 +39,9 @@ struct godwit_result client_values_keep(struct client_values *values,
 
 	if (!result->value)
 		return kept;
-	if (transfer && transfer->value && transfer->value->bytes == result->value) {
-		close_block(values, transfer->value);
-		transfer->value = nullptr;
+	if (whole && *whole && (*whole)->bytes == result->value) {
+		close_block(values, *whole);
+		*whole = nullptr;
 		return kept;
 	}
 	if (size > values->size - values->used &&

@@ -10,8 +10,6 @@
 
 #include "dataplane/client/godwit.h"
 
-struct client_transfer;
-
 /* A block holds one or more values. */
 struct client_value {
 	struct client_value *next;
@@ -26,12 +24,11 @@ struct client_values {
 	struct client_value *closed;
 };
 
-/* Returns 'result' with a value that lives in 'values', or GODWIT_NO_MEMORY. A large value passes
- * from its 'transfer' without a copy. A small one is copied to an address that is a multiple of 8.
- * A new block has room for up to 'awaited' further values of that size.
+/* Returns 'result' with a value that lives in 'values', or GODWIT_NO_MEMORY. A value that fills the
+ * block '*whole' is taken from there without a copy; 'whole' may be NULL. Any other is copied to an
+ * address that is a multiple of 8. A new block has room for up to 'awaited' further values of that size.
  */
-struct godwit_result client_values_keep(struct client_values *values,
-					struct client_transfer *transfer,
+struct godwit_result client_values_keep(struct client_values *values, struct client_value **whole,
 					const struct godwit_result *result, size_t awaited);
 
 /* Frees a list of blocks. Accepts NULL. */

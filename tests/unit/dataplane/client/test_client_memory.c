@@ -85,9 +85,10 @@ static void small_operations_and_their_results_need_no_allocation(void)
 	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, NULL), GODWIT_OK);
 	CU_ASSERT_EQUAL(godwit_set(fake->client, "k", 1, "v", 1, GODWIT_NO_TTL, NULL), GODWIT_OK);
 	for (uint32_t i = 0; i < COUNT; i++)
-		operations[i] = i % 2 ? (struct godwit_operation){ GODWIT_OP_GET, "k", 1, .value = NULL }
-				      : (struct godwit_operation){ GODWIT_OP_SET, "k", 1, .value = "v",
-								   .value_size = 1 };
+		operations[i] =
+			i % 2 ? (struct godwit_operation){ GODWIT_OP_GET, "k", 1, .value = NULL }
+			      : (struct godwit_operation){ GODWIT_OP_SET, "k", 1, .value = "v",
+							   .value_size = 1 };
 	for (uint32_t round = 0; round < 3; round++) {
 		memory_fail_after(round == 0 ? UINT32_MAX : 0, true);
 		CU_ASSERT_EQUAL(godwit_enqueue(fake->client, operations, COUNT, 0, NULL), COUNT);

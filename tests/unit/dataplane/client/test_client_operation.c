@@ -81,7 +81,8 @@ static void a_write_that_would_drop_its_version_or_ttl_is_refused(void)
 
 		wanted.key = "k";
 		wanted.key_size = 1;
-		CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares), GODWIT_INVALID_ARGUMENT);
+		CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares),
+				GODWIT_INVALID_ARGUMENT);
 	}
 }
 
@@ -156,15 +157,18 @@ static void client_flags_stand_behind_the_value(void)
 	CU_ASSERT_EQUAL(op.flags, 0);
 	CU_ASSERT_EQUAL(op.value_size, 2);
 	wanted.delta = (int64_t)UINT32_MAX + 1;
-	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares), GODWIT_INVALID_ARGUMENT);
+	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares),
+			GODWIT_INVALID_ARGUMENT);
 	wanted = (struct godwit_operation){ .opcode = GODWIT_OP_GET_FLAGS,
 					    .key = "k",
 					    .key_size = 1 };
 	CU_ASSERT_EQUAL(encode(&wanted).flags, WIRE_CLIENT_FLAGS);
 	wanted.opcode = (enum godwit_opcode)(0x100 | GODWIT_OP_DELETE);
-	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares), GODWIT_INVALID_ARGUMENT);
+	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares),
+			GODWIT_INVALID_ARGUMENT);
 	wanted.opcode = (enum godwit_opcode)WIRE_GET_PART; /* the library's own */
-	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares), GODWIT_INVALID_ARGUMENT);
+	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares),
+			GODWIT_INVALID_ARGUMENT);
 }
 
 static void what_the_wire_cannot_say_is_refused(void)
@@ -173,23 +177,29 @@ static void what_the_wire_cannot_say_is_refused(void)
 	struct godwit_operation wanted = { .opcode = GODWIT_OP_SET, .key = bytes, .key_size = 251 };
 	struct client_operation *none = NULL;
 
-	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares), GODWIT_INVALID_ARGUMENT);
+	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares),
+			GODWIT_INVALID_ARGUMENT);
 	wanted.key_size = 0;
-	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares), GODWIT_INVALID_ARGUMENT);
+	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares),
+			GODWIT_INVALID_ARGUMENT);
 	wanted.key_size = 1;
 	wanted.value_size = 1;
-	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares), GODWIT_INVALID_ARGUMENT);
+	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares),
+			GODWIT_INVALID_ARGUMENT);
 	wanted.value = bytes;
 	wanted.value_size = (16 << 20) + 1;
 	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares), GODWIT_TOO_LARGE);
 	wanted.value_size = 1;
 	wanted.opcode = GODWIT_OP_GET; /* takes no value */
-	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares), GODWIT_INVALID_ARGUMENT);
+	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares),
+			GODWIT_INVALID_ARGUMENT);
 	wanted.value_size = 0;
 	wanted.opcode = (enum godwit_opcode)0;
-	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares), GODWIT_INVALID_ARGUMENT);
+	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares),
+			GODWIT_INVALID_ARGUMENT);
 	wanted.opcode = GODWIT_OP_CAS; /* without a version */
-	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares), GODWIT_INVALID_ARGUMENT);
+	CU_ASSERT_EQUAL(client_operation_create(&none, &wanted, &no_spares),
+			GODWIT_INVALID_ARGUMENT);
 	CU_ASSERT_PTR_NULL(none);
 }
 
@@ -212,7 +222,8 @@ static void a_long_time_to_live_is_sent_in_seconds(void)
 		struct wire_request_op op = { 0 };
 
 		CU_ASSERT_EQUAL(godwit_operation_set_ttl(&wanted, rows[i].ttl_ms), GODWIT_OK);
-		CU_ASSERT_EQUAL_FATAL(client_operation_create(&operation, &wanted, &no_spares), GODWIT_OK);
+		CU_ASSERT_EQUAL_FATAL(client_operation_create(&operation, &wanted, &no_spares),
+				      GODWIT_OK);
 		wire_request_op_read(operation->wire, operation->wire + operation->wire_size, &op);
 		CU_ASSERT_EQUAL(op.opcode, WIRE_COUNT);
 		CU_ASSERT_EQUAL(op.value_size, WIRE_COUNT_SIZE);

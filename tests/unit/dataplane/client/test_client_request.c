@@ -341,7 +341,8 @@ static void datagrams_the_kernel_refuses_get_smaller(void)
 		client_session_lookup(fake->client, fake->ports[0].address);
 	uint32_t counts[3] = { 0 };
 
-	session->short_until_us = CLIENT_FOREVER; /* Requests are then as long as the path allows. */
+	session->short_until_us =
+		CLIENT_FOREVER;         /* Requests are then as long as the path allows. */
 	session->path.size_max = 70000; /* more than UDP can carry */
 	for (uint32_t i = 0; i < 68; i++)
 		godwit_submit(fake->client, &set, count_result, counts);
