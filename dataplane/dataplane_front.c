@@ -210,3 +210,8 @@ int dataplane_proxy_control(struct dataplane *dataplane, struct proxy_control **
 {
 	return proxy_control_create(client, dataplane->shared);
 }
+
+struct bell *dataplane_control_bell(struct dataplane *dataplane)
+{
+	return &dataplane->shared->control_bell;
+}

@@ -615,7 +615,8 @@ static inline struct iovec proxy_local_value_piece(const struct proxy_local_valu
 /* ---- the control thread's requests ---- */
 
 /* The control thread sends its datagrams to a worker's mailbox, and gets the replies through a
- * ring. The worker makes no system call for that, so answers must be polled for.
+ * ring. The worker then rings core_shared.control_bell, which costs it at most one system call
+ * for each poll of the control thread.
  *
  * An operation ends after PROXY_SILENCE_MS, or with replicas after REQUEST_LOCAL_FAILOVER_MS. So
  * does each part of a large value, and the whole value ends after PROXY_CONTROL_LARGE_MS_MAX.
@@ -682,7 +683,8 @@ int proxy_control_send(struct proxy_control *control, const struct wire_request_
 		       uint64_t now_ms, const struct proxy_control_caller *caller);
 
 /* Takes answers, sends, and ends what is past its deadline. Returns whether requests are open: then
- * call it again within about a millisecond.
+ * call it again when the bell rings, and for repetitions and deadlines within about a millisecond.
+ * The write of a large value begins with the first poll after proxy_control_send().
  */
 bool proxy_control_poll(struct proxy_control *control, uint64_t now_ms);
 

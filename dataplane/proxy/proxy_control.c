@@ -224,22 +224,6 @@ void proxy_control_destroy(struct proxy_control *control)
 
 /* ---- the states of a job ---- */
 
-static void take_request(struct proxy_control *control, struct control_job *job)
-{
-	const struct proxy_request *request = &job->request;
-
-	if (request->outcome == PROXY_OPEN)
-		return;
-	if (request->outcome != PROXY_ANSWERED || request->reply.status != PROXY_STATUS_IN_PARTS) {
-		finish(control, job, answer_of_request(request));
-		return;
-	}
-	job->descriptor = proxy_request_descriptor(request);
-	proxy_request_end(control->proxy, &job->request);
-	control->asked_count--;
-	job->state = JOB_WAITING;
-}
-
 static bool is_abandoned(const struct proxy_control *control, struct control_job *job)
 {
 	if (is_upload(job) || !job->caller.has_gone || control->now_ms < job->look_ms)
@@ -310,6 +294,23 @@ static void wait_for_turn(struct proxy_control *control, struct control_job *job
 	job->state = JOB_TRANSFERRING;
 	control->transfer_count++;
 	run_transfer(control, job);
+}
+
+static void take_request(struct proxy_control *control, struct control_job *job)
+{
+	const struct proxy_request *request = &job->request;
+
+	if (request->outcome == PROXY_OPEN)
+		return;
+	if (request->outcome != PROXY_ANSWERED || request->reply.status != PROXY_STATUS_IN_PARTS) {
+		finish(control, job, answer_of_request(request));
+		return;
+	}
+	job->descriptor = proxy_request_descriptor(request);
+	proxy_request_end(control->proxy, &job->request);
+	control->asked_count--;
+	job->state = JOB_WAITING;
+	wait_for_turn(control, job);
 }
 
 static void take_answers(struct proxy_control *control, struct rte_ring *answers)

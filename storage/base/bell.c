@@ -53,3 +53,9 @@ bool bell_reset(struct bell *bell)
 	__atomic_thread_fence(__ATOMIC_SEQ_CST);
 	return before == BELL_RUNG;
 }
+
+void bell_arm(struct bell *bell)
+{
+	__atomic_store_n(&bell->state, BELL_ASLEEP, __ATOMIC_SEQ_CST);
+	__atomic_thread_fence(__ATOMIC_SEQ_CST);
+}

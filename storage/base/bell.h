@@ -51,4 +51,9 @@ void bell_read(const struct bell *bell);
 /* The thread looks for work next. Returns whether the bell was rung. */
 bool bell_reset(struct bell *bell);
 
+/* This replaces bell_reset() and bell_begin_sleep() for a thread whose event loop always watches
+ * 'fd'. The thread looks for work next, and the first ring from now on makes 'fd' readable.
+ */
+void bell_arm(struct bell *bell);
+
 #endif

@@ -10,13 +10,19 @@
 #include "controlplane/admin/routes/item_flush.h"
 #include "controlplane/admin/routes/item_http.h"
 #include "dataplane/proxy/proxy.h"
+#include "storage/base/bell.h"
 
 struct item_service {
 	const struct world *world;
 	struct proxy_control *client;
 	struct item_flushes *flushes;
+	struct bell *bell;
+	struct event *news; /* This watches the bell. */
 	struct event *timer;
 };
+
+/* While requests are open, their repetitions and deadlines are checked at this interval. */
+static constexpr struct timeval TIMER_INTERVAL = { .tv_usec = 1000 };
 
 static_assert(PROXY_CONTROL_LARGE_MS_MAX + PROXY_TRANSFER_LAST_MS < ADMIN_TIMEOUT_S * 1000,
 	      "no request waits longer for its reply than the server waits for a client");
@@ -28,37 +34,43 @@ struct item_request {
 	uint32_t value_size; /* without client flags */
 };
 
-static void on_timer(evutil_socket_t fd, short what, void *context)
+/* The bell is armed before the look, so each answer is either seen by it or rings again. */
+static void on_news(evutil_socket_t fd, short what, void *context)
 {
 	struct item_service *service = context;
 	uint64_t now_ms = world_now_ms(service->world);
-	bool is_open = proxy_control_poll(service->client, now_ms);
+	bool is_open;
 
 	(void)fd;
-	(void)what;
+	if (what & EV_READ)
+		bell_read(service->bell);
+	bell_arm(service->bell);
+	is_open = proxy_control_poll(service->client, now_ms);
 	if (!item_flushes_poll(service->flushes, service->client, now_ms) && !is_open)
 		event_del(service->timer);
 }
 
 struct item_service *item_service_create(struct event_base *base, const struct world *world,
-					 struct proxy_control *client)
+					 struct proxy_control *client, struct bell *bell)
 {
 	struct item_service *service = calloc(1, sizeof(*service));
 
 	if (!service)
 		return NULL;
 	service->world = world;
-	service->timer = event_new(base, -1, EV_PERSIST, on_timer, service);
+	service->bell = bell;
+	service->news = event_new(base, bell->fd, EV_READ | EV_PERSIST, on_news, service);
+	service->timer = event_new(base, -1, EV_PERSIST, on_news, service);
 	service->flushes = item_flushes_create(proxy_control_partition_count(client),
 					       proxy_control_has_slots(client));
+	if (!service->news || !service->timer || !service->flushes ||
+	    event_add(service->news, NULL) != 0) {
+		item_service_destroy(service);
+		return NULL;
+	}
 	service->client = client;
-	if (service->timer && service->flushes)
-		return service;
-	item_flushes_destroy(service->flushes);
-	if (service->timer)
-		event_free(service->timer);
-	free(service);
-	return NULL;
+	bell_arm(bell);
+	return service;
 }
 
 void item_service_destroy(struct item_service *service)
@@ -67,7 +79,10 @@ void item_service_destroy(struct item_service *service)
 		return;
 	proxy_control_destroy(service->client);
 	item_flushes_destroy(service->flushes);
-	event_free(service->timer);
+	if (service->news)
+		event_free(service->news);
+	if (service->timer)
+		event_free(service->timer);
 	free(service);
 }
 
@@ -94,12 +109,12 @@ static int reserve(void *context, uint32_t size)
 	return admin_reply_reserve(request->reply, size);
 }
 
-static void start_timer(struct item_service *service)
+/* An upload and a flush begin only with a poll, which runs when the handler has returned. */
+static void start_polling(struct item_service *service)
 {
-	static const struct timeval interval = { 0, ITEM_SERVICE_POLL_MS * 1000 };
-
 	if (!event_pending(service->timer, EV_TIMEOUT, NULL))
-		event_add(service->timer, &interval);
+		event_add(service->timer, &TIMER_INTERVAL);
+	event_active(service->news, EV_TIMEOUT, 0);
 }
 
 static void send_request(struct item_service *service, const struct wire_request_op *op,
@@ -112,7 +127,7 @@ static void send_request(struct item_service *service, const struct wire_request
 	switch (proxy_control_send(service->client, op, world_now_ms(service->world), &caller)) {
 	case 0:
 		reply->is_deferred = true;
-		start_timer(service);
+		start_polling(service);
 		return;
 	case -EMSGSIZE:
 		item_http_too_large(request->value_size,
@@ -176,7 +191,7 @@ static void handle_flush(void *context, const struct admin_request *request,
 	struct item_service *service = context;
 
 	if (item_flushes_start(service->flushes, request, world_now_ms(service->world), reply))
-		start_timer(service);
+		start_polling(service);
 }
 
 const struct admin_route item_routes[] = {

@@ -8,17 +8,17 @@
 #include "controlplane/admin/http/admin_http.h"
 #include "controlplane/util/world.h"
 
+struct bell;
 struct proxy_control;
 
 /* Thread safety: control thread only. */
 struct item_service;
 
-/* How often answers are looked for while requests are open. */
-#define ITEM_SERVICE_POLL_MS 1u
-
-/* Takes 'client' when it succeeds; 'world' outlives the service. NULL without memory. */
+/* Takes 'client' when it succeeds. The workers ring 'bell' for its answers. That and 'world' outlive
+ * the service. NULL without memory.
+ */
 struct item_service *item_service_create(struct event_base *base, const struct world *world,
-					 struct proxy_control *client);
+					 struct proxy_control *client, struct bell *bell);
 
 /* Replies to what is open as if the time were over; to be called before its admin server ends. Accepts NULL. */
 void item_service_destroy(struct item_service *service);

@@ -150,6 +150,40 @@ static const char *key_of_one(char key[16])
 	}
 }
 
+/* Polls once after the request, and then only while the bell rings. No time passes. */
+static void ask_by_bell(struct story *story, struct wire_request_op op)
+{
+	struct bell *bell = &story->cluster.nodes[A].shared->control_bell;
+
+	CU_ASSERT_EQUAL_FATAL(bell_open(bell), 0);
+	story->calls = 0;
+	CU_ASSERT_EQUAL_FATAL(send_op(story, &op), 0);
+	do {
+		proxy_control_poll(story->client, story->now_ms);
+		unit_node_unpark(&story->cluster.nodes[A]);
+	} while (bell_reset(bell));
+	bell_close(bell);
+	CU_ASSERT_EQUAL_FATAL(story->calls, 1);
+	CU_ASSERT_EQUAL(story->answer.status, WIRE_OK);
+}
+
+static void no_value_waits_for_a_timer(void)
+{
+	static const uint32_t sizes[] = { 10, 9000, SIZE };
+	struct story *story = story_begin(1);
+	uint8_t *bytes = malloc(SIZE);
+
+	for (uint32_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+		fill(bytes, sizes[i], i);
+		ask_by_bell(story, set_of("key", bytes, sizes[i]));
+		ask_by_bell(story, unit_operation(WIRE_GET, "key", NULL));
+		CU_ASSERT_EQUAL_FATAL(story->answer.value_size, sizes[i]);
+		CU_ASSERT_EQUAL(memcmp(story->bytes, bytes, sizes[i]), 0);
+	}
+	free(bytes);
+	story_end(story);
+}
+
 static void values_of_any_size_come_back(void)
 {
 	static const uint32_t sizes[] = { 0, 10, 1300, 1400, 9000, SIZE };
@@ -437,6 +471,7 @@ static void a_write_goes_on_when_a_smaller_mtu_appears(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(no_value_waits_for_a_timer),
 		UNIT_TEST(values_of_any_size_come_back),
 		UNIT_TEST(client_flags_come_back_with_values_of_any_size),
 		UNIT_TEST(the_largest_small_value_may_expire),

@@ -29,6 +29,23 @@ static void a_ring_before_a_sleep_prevents_it(void)
 	bell_close(&bell);
 }
 
+static void an_armed_bell_is_written_once_whatever_came_before(void)
+{
+	struct bell bell;
+
+	CU_ASSERT_EQUAL_FATAL(bell_open(&bell), 0);
+	bell_ring(&bell);
+	for (int round = 0; round < 2; round++) {
+		bell_arm(&bell);
+		CU_ASSERT_FALSE(is_readable(&bell, 0));
+		bell_ring(&bell);
+		CU_ASSERT_TRUE(is_readable(&bell, 0));
+		bell_read(&bell);
+		bell_ring(&bell);
+	}
+	bell_close(&bell);
+}
+
 static void only_the_first_ring_of_a_sleep_is_written(void)
 {
 	struct bell bell;
@@ -93,6 +110,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_ring_before_a_sleep_prevents_it),
+		UNIT_TEST(an_armed_bell_is_written_once_whatever_came_before),
 		UNIT_TEST(only_the_first_ring_of_a_sleep_is_written),
 		UNIT_TEST(threads_that_wake_each_other_miss_nothing),
 		{ NULL, NULL },
