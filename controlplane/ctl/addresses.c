@@ -311,16 +311,14 @@ static enum kinship closest_kinship(const struct hello_probe *servers, struct no
 static enum ctl_exit ask_for_tag(struct ctl *ctl, bool is_essential, uint32_t *tag)
 {
 	json_t *cluster = nullptr, *ticket = nullptr, *request = json_object();
-	struct admin_link *link = nullptr;
 	enum ctl_exit code = ask_admin(ctl, "/v1/cluster", false, &cluster);
 
 	if (code == CTL_ERROR && admin_is_secure(ctl))
-		ticket = admin_link_ask(&link, ctl, ctl->admin, "/v1/tickets", request);
+		ticket = admin_ask_member(ctl, nullptr, "/v1/tickets", request, &(int){});
 	if (code != CTL_OK && !ticket && is_essential)
 		code = ask_admin(ctl, "/v1/cluster", true, &cluster);
 	*tag = wire_cluster_tag(read_id(cluster, "cluster.id") ?: read_id(ticket, "cluster_id"));
 	code = ticket ? CTL_OK : code;
-	admin_link_destroy(link);
 	json_decref(request);
 	json_decref(ticket);
 	json_decref(cluster);

@@ -18,7 +18,7 @@ static void print_line(struct ctl *ctl, const char *format, va_list arguments)
 {
 	char *text;
 
-	if (vasprintf(&text, format, arguments) < 0)
+	if (!ctl->err || vasprintf(&text, format, arguments) < 0)
 		return;
 	for (char **word = ctl->words; word && *word; word++)
 		url_login_hide(text, *word);

@@ -47,6 +47,7 @@ struct ctl {
 	const char *key_file;
 	bool has_clear_data; /* the token or certificate is for the admin address alone */
 	struct godwit_security *security; /* of the one client of the data port that is open; dispatch() frees it */
+	struct admin_links *links; /* dispatch() owns these connections: see admin_links.h. */
 	struct client_playground_node playground; /* has the default addresses while one runs */
 	char found_server[NODE_ADDRESS_TEXT_SIZE]; /* as the admin address has told */
 	char chosen_admin[280]; /* 'admin' points here once one address of a list is chosen */
@@ -67,7 +68,7 @@ struct ctl {
 	/* Messages hide the logins of URLs among these words. It is NULL, or ends with NULL. */
 	char **words;
 	FILE *out;
-	FILE *err;
+	FILE *err; /* While this is NULL, command_fail() prints nothing. */
 	void (*pause)(struct ctl *ctl, uint32_t ms); /* sleeps; a test's own time passes at once */
 	/* Unless it is NULL, this runs before each request to 'admin', and may change or refuse that
 	 * address: see addresses.h. 'is_probe' is set for a request that needs no token.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Keeps a connection to each member that has been asked. */
+/* Knows the members' admin addresses, and which of them gets the next question. */
 #include "controlplane/ctl/bulk/admin_retry.h"
 
 #include <string.h>
@@ -62,27 +62,13 @@ void admin_retry_init(struct admin_retry *retry, struct ctl *ctl, const json_t *
 	}
 }
 
-void admin_retry_copy(struct admin_retry *retry, struct ctl *ctl, const struct admin_retry *other)
-{
-	*retry = *other;
-	retry->ctl = ctl;
-	for (uint32_t i = 0; i < retry->member_count; i++)
-		retry->members[i].link = NULL;
-}
-
-void admin_retry_fini(struct admin_retry *retry)
-{
-	for (uint32_t i = 0; i < retry->member_count; i++)
-		admin_link_destroy(retry->members[i].link);
-}
-
 static json_t *ask_member(struct admin_retry *retry, uint32_t index, const char *path,
 			  const json_t *request)
 {
 	struct admin_member *member = &retry->members[index];
 
-	return admin_link_ask(&member->link, retry->ctl,
-			      index > 0 ? member->address : retry->ctl->admin, path, request);
+	return admin_ask_member(retry->ctl, index > 0 ? member->address : NULL, path, request,
+				&member->status);
 }
 
 json_t *admin_retry_ask(struct admin_retry *retry, uint32_t index, const char *path)
@@ -110,7 +96,9 @@ void admin_retry_turn(struct admin_retry *retry)
 
 bool admin_retry_is_unavailable(const struct admin_retry *retry)
 {
-	return admin_link_is_unavailable(retry->members[retry->turn].link);
+	const int status = retry->members[retry->turn].status;
+
+	return status == 0 || status == 502 || status == 503 || status == 504;
 }
 
 json_t *admin_retry_send(struct admin_retry *retry, const char *path, const json_t *request,

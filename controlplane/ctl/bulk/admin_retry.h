@@ -15,7 +15,8 @@ struct admin_member {
 	/* The name is borrowed from the 'nodes' of admin_retry_init(). */
 	const char *name;
 	char address[NODE_ADDRESS_TEXT_SIZE + sizeof("https://")];
-	struct admin_link *link;
+	/* The last request has got this HTTP status, or with 0 no answer. */
+	int status;
 };
 
 struct admin_retry {
@@ -32,23 +33,21 @@ struct admin_retry {
 void admin_retry_init(struct admin_retry *retry, struct ctl *ctl, const json_t *cluster,
 		      const json_t *nodes, const json_t *overview);
 
-/* Gives 'retry' the addresses of 'other' and connections of its own, for use by another thread. */
-void admin_retry_copy(struct admin_retry *retry, struct ctl *ctl, const struct admin_retry *other);
-void admin_retry_fini(struct admin_retry *retry);
-
-/* Asks one of the members once, as admin_link_ask() does. */
+/* Asks one of the members once, as admin_ask_member() does. */
 json_t *admin_retry_ask(struct admin_retry *retry, uint32_t index, const char *path);
 
 /* Like admin_get(), but it fails only after ADMIN_RETRY_MS, or when a transfer is interrupted. */
 enum ctl_exit admin_retry_get(struct admin_retry *retry, const char *path, json_t **reply);
 
-/* Asks as admin_link_ask() does. It repeats a GET after any failure, and a POST while the member is
+/* Asks as admin_ask_member() does. It repeats a GET after any failure, and a POST while the member is
  * unavailable: at least once, and until 'patience_ms' is over.
  */
 json_t *admin_retry_send(struct admin_retry *retry, const char *path, const json_t *request,
 			 uint32_t patience_ms);
 
-/* Returns whether admin_retry_send() has failed for another reason than a refusal. */
+/* Returns whether admin_retry_send() has got no answer, 503, 504 or a proxy's 502, as happens
+ * during a failover.
+ */
 bool admin_retry_is_unavailable(const struct admin_retry *retry);
 
 /* Turns to the next address at which a member of the same cluster serves, or else back to ctl->admin. */

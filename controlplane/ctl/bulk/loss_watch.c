@@ -33,7 +33,7 @@ static enum ctl_exit check_clock(struct ctl *ctl, const json_t *cluster, uint64_
 enum ctl_exit loss_watch_open(struct loss_watch *watch, struct ctl *ctl)
 {
 	const uint64_t asked_ms = command_unix_ms();
-	struct ctl patient = *ctl;
+	struct ctl patient;
 	enum ctl_exit code;
 
 	*watch = (struct loss_watch){ 0 };
@@ -42,6 +42,7 @@ enum ctl_exit loss_watch_open(struct loss_watch *watch, struct ctl *ctl)
 		code = check_clock(ctl, watch->cluster, asked_ms);
 	if (code == CTL_OK)
 		code = admin_get(ctl, "/v1/nodes", &watch->nodes);
+	patient = *ctl;
 	patient.timeout_ms = ADMIN_RETRY_MS; /* the node waits for members that do not answer */
 	if (code == CTL_OK)
 		code = admin_get(&patient, "/v1/overview", &watch->overview);
@@ -51,7 +52,6 @@ enum ctl_exit loss_watch_open(struct loss_watch *watch, struct ctl *ctl)
 
 void loss_watch_close(struct loss_watch *watch)
 {
-	admin_retry_fini(&watch->retry);
 	json_decref(watch->cluster);
 	json_decref(watch->nodes);
 	json_decref(watch->overview);

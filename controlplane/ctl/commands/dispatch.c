@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "controlplane/ctl/admin_links.h"
 #include "controlplane/ctl/commands/command_list.h"
 #include "controlplane/ctl/data_client.h"
 #include "controlplane/ctl/global_options.h"
@@ -158,7 +159,7 @@ static enum ctl_exit run_watching(struct ctl *ctl, int argc, char **argv)
 	}
 }
 
-enum ctl_exit dispatch(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit run_command(struct ctl *ctl, int argc, char **argv)
 {
 	int words;
 	const struct command *command = command_find(argc, argv, &words);
@@ -171,4 +172,17 @@ enum ctl_exit dispatch(struct ctl *ctl, int argc, char **argv)
 				    "second; put a word like -w that is not an option after '--'",
 				    command->name);
 	return run_watching(ctl, argc, argv);
+}
+
+enum ctl_exit dispatch(struct ctl *ctl, int argc, char **argv)
+{
+	enum ctl_exit code;
+
+	ctl->links = admin_links_create();
+	if (!ctl->links)
+		return command_fail(ctl, CTL_ERROR, "out of memory");
+	code = run_command(ctl, argc, argv);
+	admin_links_destroy(ctl->links);
+	ctl->links = NULL;
+	return code;
 }

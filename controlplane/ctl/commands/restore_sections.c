@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The calling thread stores the first section. Each further one has a thread and a client. */
+#include "controlplane/ctl/admin_links.h"
 #include "controlplane/ctl/commands/restore_sections.h"
 
 #include <sys/param.h>
@@ -68,6 +69,11 @@ static bool open_client(struct section *section, const struct transfer *first)
 
 	section->ctl = *first->ctl;
 	section->ctl.security = NULL;
+	section->ctl.links = admin_links_create();
+	if (!section->ctl.links) {
+		command_fail(first->ctl, CTL_ERROR, "out of memory");
+		return false;
+	}
 	section->transfer = transfer_open(&section->ctl, &code);
 	if (!section->transfer)
 		return false;
@@ -75,7 +81,8 @@ static bool open_client(struct section *section, const struct transfer *first)
 	section->transfer->is_restore = first->is_restore;
 	section->transfer->retry = &section->retry;
 	if (first->is_restore)
-		admin_retry_copy(&section->retry, &section->ctl, first->retry);
+		section->retry = *first->retry;
+	section->retry.ctl = &section->ctl;
 	return true;
 }
 
@@ -138,7 +145,7 @@ enum ctl_exit restore_sections_run(const struct restore_sections *sections,
 		item_reader_destroy(all[i].job.reader);
 		if (i > 0)
 			transfer_destroy(all[i].transfer);
-		admin_retry_fini(&all[i].retry);
+		admin_links_destroy(all[i].ctl.links);
 		data_client_forget_login(&all[i].ctl);
 	}
 	return has_failed ? CTL_ERROR : CTL_OK;

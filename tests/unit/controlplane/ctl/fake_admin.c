@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +22,9 @@
 
 struct fake_admin {
 	int listener;
+	uint32_t connections;
+	/* The next pause ends this connection, unless it is 0. */
+	_Atomic int dropped;
 	pthread_t thread;
 	const struct fake_step *step; /* the next one */
 	uint32_t played;              /* of the step's times */
@@ -105,13 +109,18 @@ static void send_all(int fd, const char *bytes, size_t size)
 	}
 }
 
+static bool keeps_connection(const struct fake_step *step)
+{
+	return step->answer == FAKE_KEEP || step->answer == FAKE_DROP;
+}
+
 static void send_reply(const struct fake_step *step, int fd)
 {
 	char head[128];
 
-	snprintf(head, sizeof(head),
-		 "HTTP/1.1 %d Told\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n",
-		 step->status, strlen(step->reply));
+	snprintf(head, sizeof(head), "HTTP/1.1 %d Told\r\nContent-Length: %zu\r\n%s\r\n",
+		 step->status, strlen(step->reply),
+		 keeps_connection(step) ? "" : "Connection: close\r\n");
 	send_all(fd, head, strlen(head));
 	send_all(fd, step->reply, strlen(step->reply));
 }
@@ -120,7 +129,7 @@ static void answer(const struct fake_step *step, int fd)
 {
 	char byte;
 
-	if (step->answer == FAKE_REPLY || step->answer == FAKE_GONE)
+	if (step->answer == FAKE_REPLY || step->answer == FAKE_GONE || keeps_connection(step))
 		send_reply(step, fd);
 	else if (step->answer == FAKE_RAW)
 		send_all(fd, step->reply, strlen(step->reply));
@@ -131,16 +140,19 @@ static void answer(const struct fake_step *step, int fd)
 
 /* ---- all of them ---- */
 
-static void serve(struct fake_admin *fake, int fd)
+/* Returns whether another request may follow on the connection. */
+static bool serve(struct fake_admin *fake, int fd)
 {
 	const struct fake_step *step = fake->step;
 	const char *body = read_request(fake, fd);
 
 	if (!body)
-		return;
+		return false;
 	check_request(fake, body);
 	if (!step->request)
-		return;
+		return false;
+	if (step->answer == FAKE_DROP)
+		fake->dropped = fd;
 	if (step->answer == FAKE_GONE)
 		shutdown(fake->listener, SHUT_RDWR);
 	if (++fake->played >= (step->times ? step->times : 1)) {
@@ -148,6 +160,7 @@ static void serve(struct fake_admin *fake, int fd)
 		fake->played = 0;
 	}
 	answer(step, fd);
+	return keeps_connection(step);
 }
 
 static void *run_thread(void *context)
@@ -156,7 +169,9 @@ static void *run_thread(void *context)
 	int fd;
 
 	while ((fd = accept(fake->listener, NULL, NULL)) >= 0) {
-		serve(fake, fd);
+		fake->connections++;
+		while (serve(fake, fd))
+			;
 		close(fd);
 	}
 	return NULL;
@@ -198,7 +213,12 @@ static void fake_admin_stop(struct fake_admin *fake)
 
 static void pause_at_once(struct ctl *ctl, uint32_t ms)
 {
-	((struct ctl_run *)ctl)->paused_ms += ms;
+	struct ctl_run *run = (struct ctl_run *)ctl;
+	const int dropped = atomic_exchange(&run->fake->dropped, 0);
+
+	run->paused_ms += ms;
+	if (dropped != 0)
+		shutdown(dropped, SHUT_RDWR);
 }
 
 static enum ctl_exit run_words(struct ctl_run *run, const char *const *words)
@@ -223,6 +243,7 @@ void ctl_run_steps(struct ctl_run *run, const struct fake_step *steps, const cha
 	memset(run, 0, sizeof(*run));
 	fake_admin_start(fake, steps, run->admin, sizeof(run->admin));
 	global_options_init(&run->ctl);
+	run->fake = fake;
 	run->ctl.admin = run->admin;
 	run->ctl.pause = pause_at_once;
 	run->ctl.out = open_memstream(&run->out, &run->out_size);
@@ -232,6 +253,7 @@ void ctl_run_steps(struct ctl_run *run, const struct fake_step *steps, const cha
 	fclose(run->ctl.err);
 	fake_admin_stop(fake);
 	strcpy(run->authorization, fake->authorization);
+	run->connections = fake->connections;
 	free(fake);
 }
 

@@ -14,6 +14,8 @@ enum fake_answer {
 	FAKE_SILENCE, /* no answer; the connection stays until the caller ends it */
 	FAKE_RAW,     /* 'reply' is all bytes of the answer, its head as well */
 	FAKE_GONE,    /* 'status' and 'reply', and from then on nobody listens */
+	FAKE_KEEP,    /* 'status' and 'reply', and the connection stays */
+	FAKE_DROP,    /* The reply says that the connection stays, but the command's next pause ends it. */
 };
 
 /* One request that is expected, and its answer. */
@@ -34,6 +36,8 @@ struct ctl_run {
 	char *err;
 	size_t out_size;
 	size_t err_size;
+	struct fake_admin *fake;
+	uint32_t connections;   /* that the command has opened */
 	uint64_t paused_ms;     /* that the command meant to sleep */
 	char authorization[64]; /* of the last request */
 	enum ctl_exit code;
