@@ -225,10 +225,13 @@ def stops():
 
 
 def changes():
-    """The node has one partition. The export has listed both keys when it stalls in the first value."""
+    """The node has one partition. The export has listed both keys when it stalls in the first value.
+
+    Both values are too large for a page, so they come from the data port.
+    """
     node = Node()
     node.set(b"a", bytes(1000000))
-    node.set(b"b", b"old", expiry=3600)
+    node.set(b"b", bytes(100000), expiry=3600)
     with subprocess.Popen([*CTL, "export"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as stalled:
         assert stalled.stdout.read(10) == b'{"key":"a"'
         node.set(b"b", b"new")

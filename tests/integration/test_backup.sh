@@ -274,6 +274,38 @@ test_owners_send_their_items_unless_they_cannot_be_reached() {
 	expect_numbered_items 3000 "$WORK/backup"
 }
 
+# expect_listings COUNT: the four commands that list tell of the numbered items.
+expect_listings() {
+	expect_equal "counted" "$(item a count)" "$1"
+	expect_equal "counted by prefix" "$(item a count kept:)" "$1"
+	expect_equal "listed" "$(item a keys | sort | cksum)" "$(seq -f kept:%g "$1" | sort | cksum)"
+	expect_equal "largest" "$(item a largest | grep -c ' 1000B  kept:')" 20
+	item a export kept: >"$WORK/export" 2>"$WORK/output"
+	expect_numbered_items "$1" "$WORK/export"
+}
+
+# count_connections NET...: how many TCP connections have been opened from there.
+count_connections() {
+	local net
+	for net; do
+		in_net "$net" cat /proc/net/snmp
+	done | awk '$1 == "Tcp:" { sum += $6 } END { print sum }'
+}
+
+# A relayed page would open a connection between the nodes.
+test_listings_come_from_the_owners_unless_they_cannot_be_reached() {
+	local before
+	production_form
+	numbered_items 3000 | item a import 2>"$WORK/output"
+	before=$(count_connections hub a)
+	expect_listings 3000
+	[ $(($(count_connections hub a) - before)) -lt 100 ] || fail "the listings have opened a connection for each page"
+	[ "$(count_gets)" -lt 1000 ] || fail "the export has read $(count_gets) items one by one"
+	in_net b nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }; add rule inet wall in iif data tcp dport 7781 drop'
+	in_net c nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }; add rule inet wall in iif data tcp dport 7781 reject'
+	expect_listings 3000
+}
+
 # has_records_size PARTITION REGEX
 has_records_size() {
 	in_net a curl -sS --cacert "$GODWIT_CA_FILE" -H "Authorization: Bearer $LOGIN_SECRET" -o "$WORK/page" \
@@ -312,9 +344,11 @@ test_a_cluster_of_two_releases_is_backed_up_and_restored() {
 	GODWITD=$OLD_GODWITD production_start a b c
 	wait_until 60 are_well a b c
 	numbered_items 9000 | item a import 2>"$WORK/output"
+	expect_listings 9000
 	node_stop c
 	production_start c
 	wait_until 60 has_copies c 2
+	expect_equal "counted by the new node" "$(item c count)" 9000
 	for node in a c; do
 		expect_outcome 0 'is complete' item $node backup "$WORK/backup"
 		expect_numbered_items 9000 "$WORK/backup"

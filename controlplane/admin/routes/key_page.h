@@ -25,6 +25,7 @@ void key_cursor_write(const struct key_cursor *cursor, char text[KEY_CURSOR_TEXT
 
 struct key_query {
 	struct key_cursor cursor;
+	bool is_continued;  /* The request has named the cursor. */
 	const char *prefix; /* of the keys that are wanted; any bytes */
 	size_t prefix_size;
 	bool is_count;  /* tell how many there are, not which */

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/queue.h>
 
+#include "controlplane/admin/admin_gather.h"
 #include "controlplane/admin/routes/key_page.h"
 #include "controlplane/admin/routes/migration_routes_parts.h"
 #include "controlplane/admin/number_json.h"
@@ -35,9 +36,14 @@ static json_t *empty_page(const struct key_query *query)
 	return page;
 }
 
-/* The page, if this node serves the partition; else an empty one, after which the same is to be asked again.
- * To own it is not enough: the map also names a restarted node, while the items are in a backup or in another node's file.
- */
+/* To own a partition is not enough: the map also names a restarted node, while the items are in a backup or in another node's file. */
+static bool is_served_here(const struct migration_routes *routes, uint32_t partition)
+{
+	return cluster_table_owner(routes_owners(routes), partition) == routes_self(routes)->id &&
+	       cluster_service_of(routes->cluster, partition) == CLUSTER_SERVED;
+}
+
+/* The page, if this node serves the partition; else an empty one, after which the same is to be asked again. */
 static void answer(const struct migration_routes *routes, struct key_query *query,
 		   struct admin_reply *reply)
 {
@@ -47,8 +53,7 @@ static void answer(const struct migration_routes *routes, struct key_query *quer
 	query->has_values =
 		query->has_values && dataplane_has_stream_leases(routes->dataplane, partition,
 								 world_now_ms(routes->world));
-	if (cluster_table_owner(owners, partition) != routes_self(routes)->id ||
-	    cluster_service_of(routes->cluster, partition) != CLUSTER_SERVED)
+	if (!is_served_here(routes, partition))
 		reply->json = empty_page(query);
 	else
 		reply->json =
@@ -72,6 +77,73 @@ static json_t *take_packed(json_t *page)
 
 	json_object_del(page, "packed");
 	return packed;
+}
+
+/* ---- the count of all items ---- */
+
+/* Returns {"counts": [...]}, with null for each partition that this node does not serve. */
+static json_t *count_served(const struct migration_routes *routes)
+{
+	json_t *counts = json_array();
+
+	for (uint32_t p = 0; p < routes_owners(routes)->partition_count; p++) {
+		json_t *count = json_null();
+		struct partition_stats stats;
+
+		if (is_served_here(routes, p)) {
+			partition_stats(dataplane_partition(routes->dataplane, p), &stats);
+			count = json_integer((json_int_t)stats.client_items);
+		}
+		if (json_array_append_new(counts, count) != 0)
+			break;
+	}
+	return json_pack("{so}", "counts", counts);
+}
+
+/* Returns the partition's count from any member that has served it, or NULL. */
+static const json_t *find_count(const json_t *answers, uint32_t partition)
+{
+	for (size_t i = 0; i < json_array_size(answers); i++) {
+		const json_t *body = json_object_get(json_array_get(answers, i), "body");
+		const json_t *count = json_array_get(json_object_get(body, "counts"), partition);
+
+		if (json_is_integer(count))
+			return count;
+	}
+	return NULL;
+}
+
+/* The page ends before the first partition that no member has counted, for example because it is
+ * moving. The further pages then cover one partition each, and wait or fail as a list does.
+ */
+static void add_counts_up(void *context, json_t *answers, struct admin_reply *reply)
+{
+	const uint32_t partition_count = routes_owners(context)->partition_count;
+	struct key_cursor cursor = { 0 };
+	const json_t *count;
+	json_int_t sum = 0;
+
+	for (; (count = find_count(answers, cursor.partition)); cursor.partition++)
+		sum += json_integer_value(count);
+	reply->json = json_pack("{sI}", "count", sum);
+	add_next(reply->json, &cursor, partition_count);
+}
+
+static void count_all(struct migration_routes *routes, struct admin_reply *reply)
+{
+	const struct admin_question question = { .relay = routes->relay,
+						 .members = routes_members(routes),
+						 .method = ADMIN_GET,
+						 .path = PATH_KEY_COUNTS,
+						 .finish = add_counts_up,
+						 .context = routes };
+
+	admin_gather(&question, count_served(routes), reply);
+}
+
+void routes_key_counts_here(void *context, const struct admin_request *, struct admin_reply *reply)
+{
+	reply->json = count_served(context);
 }
 
 /* ---- from the operator ---- */
@@ -101,8 +173,10 @@ static bool read_parameter(const struct evkeyval *parameter, struct key_query *q
 		query->prefix_size = strlen(parameter->value);
 		return true;
 	}
-	if (strcmp(parameter->key, "after") == 0)
+	if (strcmp(parameter->key, "after") == 0) {
+		query->is_continued = true;
 		return key_cursor_read(&query->cursor, parameter->value);
+	}
 	if (strcmp(parameter->key, "count") == 0)
 		query->is_count = true;
 	else if (strcmp(parameter->key, "packed") == 0)
@@ -148,7 +222,7 @@ static void relay_query(const struct migration_routes *routes, const struct node
 	json_decref(body);
 }
 
-static void find_page(const struct migration_routes *routes, struct key_query *query,
+static void find_page(struct migration_routes *routes, struct key_query *query,
 		      struct admin_reply *reply)
 {
 	const struct cluster_table *owners = routes_owners(routes);
@@ -164,6 +238,10 @@ static void find_page(const struct migration_routes *routes, struct key_query *q
 		admin_reply_error(reply, 400,
 				  "a list cannot begin at partition %u: this cluster has 0 to %u",
 				  partition, owners->partition_count - 1);
+		return;
+	}
+	if (query->is_count && query->prefix_size == 0 && !query->is_continued) {
+		count_all(routes, reply);
 		return;
 	}
 	id = cluster_table_owner(owners, partition);

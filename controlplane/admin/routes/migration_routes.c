@@ -476,5 +476,6 @@ const struct admin_route migration_relay_routes[] = {
 	{ ADMIN_POST, PATH_CLAIM, handle_claim_here },
 	{ ADMIN_POST, PATH_ROOM, routes_room_here },
 	{ ADMIN_GET, PATH_KEYS, routes_keys_here },
+	{ ADMIN_GET, PATH_KEY_COUNTS, routes_key_counts_here },
 	{ ADMIN_GET, NULL, NULL },
 };

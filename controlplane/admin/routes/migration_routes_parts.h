@@ -17,6 +17,7 @@
 #define PATH_CLAIM "/v1/partitions/claim"
 #define PATH_LOAD "/v1/load"
 #define PATH_KEYS "/v1/keys"
+#define PATH_KEY_COUNTS "/v1/keys/counts"
 #define PATH_ROOM "/v1/cluster/restore-room"
 
 static inline const struct cluster_table *routes_owners(const struct migration_routes *routes)
@@ -80,5 +81,7 @@ void routes_room_here(void *context, const struct admin_request *request,
 
 void routes_keys_here(void *context, const struct admin_request *request,
 		      struct admin_reply *reply);
+void routes_key_counts_here(void *context, const struct admin_request *request,
+			    struct admin_reply *reply);
 
 #endif

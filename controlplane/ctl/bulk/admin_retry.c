@@ -10,14 +10,16 @@
 
 #define PAUSE_MS 200u
 
-static bool is_asked_on_loopback(const struct ctl *ctl)
+bool admin_retry_is_on_loopback(const struct ctl *ctl)
 {
 	struct node_address address = { 0 };
 	char host[256];
 
-	return admin_address_parse(ctl->admin, host, sizeof(host), &address.port) == 0 &&
-	       node_address_parse_host(&address, host, host + strlen(host)) &&
-	       node_address_is_loopback(&address);
+	if (admin_address_parse(ctl->admin, host, sizeof(host), &address.port) != 0)
+		return false;
+	return strcasecmp(host, "localhost") == 0 ||
+	       (node_address_parse_host(&address, host, host + strlen(host)) &&
+		node_address_is_loopback(&address));
 }
 
 /* A loopback address leads to this host. It is the member's only if the whole cluster runs here. */
@@ -36,7 +38,7 @@ static void add_other(struct admin_retry *retry, const json_t *member, const jso
 	if (node_address_is_wildcard(&address))
 		address = bus;
 	if (node_address_is_loopback(&address) &&
-	    !(node_address_is_loopback(&bus) && is_asked_on_loopback(retry->ctl)))
+	    !(node_address_is_loopback(&bus) && admin_retry_is_on_loopback(retry->ctl)))
 		return;
 	retry->member_count++;
 	other->name = json_text_at(member, "name");

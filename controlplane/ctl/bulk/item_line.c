@@ -52,8 +52,7 @@ static void write_base64(const uint8_t *bytes, size_t size, FILE *out)
 	}
 }
 
-/* 'start' is what stands before the end of the member's name. */
-static void write_bytes(const char *start, const uint8_t *bytes, size_t size, FILE *out)
+void item_line_write_bytes(const char *start, const uint8_t *bytes, size_t size, FILE *out)
 {
 	fputs_unlocked(start, out);
 	if (size == 0) {
@@ -89,13 +88,13 @@ static void write_number(const char *start, uint64_t number, FILE *out)
 
 void item_line_write_open(const struct item_line *item, FILE *out)
 {
-	write_bytes("{\"key", item->key, item->key_size, out);
+	item_line_write_bytes("{\"key", item->key, item->key_size, out);
 	write_number(",\"expires_at_ms\":", item->expires_at_ms, out);
 	if (item->expires_at_ms != 0)
 		write_number(",\"ttl_at_export_ms\":", item->ttl_ms, out);
 	write_number(",\"ttl_ms\":", item->ttl_ms, out);
 	write_number(",\"flags\":", item->flags, out);
-	write_bytes(item->is_hash ? ",\"packed_hash" : ",\"value", item->value, item->value_size,
+	item_line_write_bytes(item->is_hash ? ",\"packed_hash" : ",\"value", item->value, item->value_size,
 		    out);
 }
 

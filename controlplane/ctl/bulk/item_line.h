@@ -33,4 +33,9 @@ void item_line_write_open(const struct item_line *item, FILE *out);
 /* Writes 'start' and the digits of the number, several times as fast as fprintf() does. */
 void item_line_write_number(const char *start, uint64_t number, FILE *out);
 
+/* Writes a member with these bytes, as text or else in base64. 'start' is what stands before the end
+ * of its name.
+ */
+void item_line_write_bytes(const char *start, const uint8_t *bytes, size_t size, FILE *out);
+
 #endif

@@ -65,17 +65,21 @@ enum ctl_exit key_listing_open(struct key_listing *listing, struct ctl *ctl, int
 	return listing->prefix ? CTL_OK : command_fail(ctl, CTL_ERROR, "out of memory");
 }
 
-enum ctl_exit key_listing_open_all(struct key_listing *listing, struct admin_retry *retry)
+enum ctl_exit key_listing_open_all(struct key_listing *listing, struct owner_pages *owners,
+				   enum key_listing_form form)
 {
-	*listing = (struct key_listing){
-		.ctl = retry->ctl, .retry = retry, .form = KEY_LISTING_PACKED, .prefix = strdup("")
-	};
-	return listing->prefix ? CTL_OK : command_fail(retry->ctl, CTL_ERROR, "out of memory");
+	*listing = (struct key_listing){ .ctl = owners->retry->ctl,
+					 .retry = owners->retry,
+					 .owners = owners,
+					 .form = form,
+					 .prefix = strdup("") };
+	return listing->prefix ? CTL_OK : command_fail(listing->ctl, CTL_ERROR, "out of memory");
 }
 
 void key_listing_close(struct key_listing *listing)
 {
 	json_decref(listing->page);
+	owner_search_destroy(listing->search);
 	free(listing->prefix);
 }
 
@@ -84,29 +88,39 @@ void key_listing_start_at(struct key_listing *listing, uint32_t partition)
 	snprintf(listing->after, sizeof(listing->after), "%" PRIu32 ".0.0.0", partition);
 }
 
-static const char *path_of(const struct key_listing *listing, char path[PATH_SIZE])
+static void path_of(const struct key_listing *listing, char path[PATH_SIZE])
 {
-	static const char *const forms[] = { [KEY_LISTING_KEYS] = "",
-					     [KEY_LISTING_COUNT] = "&count=1",
-					     [KEY_LISTING_PACKED] = "&packed=1" };
+	static const char *const forms[] = { [KEY_LISTING_KEYS] = "&packed=1",
+					     [KEY_LISTING_COUNT] = "&packed=1&count=1",
+					     [KEY_LISTING_VALUES] = "&values=1" };
 
 	snprintf(path, PATH_SIZE, "/v1/keys?prefix=%s%s%s%s", listing->prefix, forms[listing->form],
 		 listing->after[0] ? "&after=" : "", listing->after);
-	return path;
 }
 
 static enum ctl_exit get_page(struct key_listing *listing)
 {
 	char path[PATH_SIZE];
 
+	path_of(listing, path);
 	if (listing->owners)
-		listing->page =
-			owner_pages_get(listing->owners, listing->partition, listing->after);
+		listing->page = owner_pages_get(listing->owners, listing->partition, path);
 	if (listing->page)
 		return CTL_OK;
 	if (listing->retry)
-		return admin_retry_get(listing->retry, path_of(listing, path), &listing->page);
-	return admin_get(listing->ctl, path_of(listing, path), &listing->page);
+		return admin_retry_get(listing->retry, path, &listing->page);
+	return admin_get(listing->ctl, path, &listing->page);
+}
+
+/* Only the owner adds its cluster's id to a page, so a node that owns all is asked nothing else. */
+static void search_owners_if_relayed(struct key_listing *listing)
+{
+	if (listing->owners || listing->has_searched || listing->is_over ||
+	    json_object_get(listing->page, "cluster_id"))
+		return;
+	listing->has_searched = true;
+	listing->search = owner_search_create(listing->ctl);
+	listing->owners = listing->search ? &listing->search->pages : NULL;
 }
 
 static enum ctl_exit wait_if_asked(struct key_listing *listing)
@@ -132,6 +146,8 @@ bool key_listing_next(struct key_listing *listing, enum ctl_exit *code)
 {
 	const char *next;
 
+	if (*code == CTL_OK && listing->page)
+		search_owners_if_relayed(listing);
 	json_decref(listing->page);
 	listing->page = NULL;
 	if (*code != CTL_OK || listing->is_over)
@@ -145,4 +161,10 @@ bool key_listing_next(struct key_listing *listing, enum ctl_exit *code)
 	snprintf(listing->after, sizeof(listing->after), "%s", next ? next : "");
 	*code = wait_if_asked(listing);
 	return *code == CTL_OK;
+}
+
+enum ctl_exit key_listing_fail_to_read(const struct key_listing *listing)
+{
+	return command_fail(listing->ctl, CTL_ERROR, "the list of keys from %s cannot be read",
+			    listing->ctl->admin);
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The keys of a cluster, page by page from its admin address. */
+/* The keys of a cluster, in packed pages. They come from their owners where possible. */
 #ifndef CONTROLPLANE_CTL_KEY_LISTING_H
 #define CONTROLPLANE_CTL_KEY_LISTING_H
 
-#include "controlplane/ctl/bulk/owner_pages.h"
+#include "controlplane/ctl/bulk/owner_search.h"
 
 #define KEY_LISTING_DETAILS                                                                        \
 	"The list is made while the cluster serves. Keys that are written or deleted meanwhile "   \
@@ -13,7 +13,8 @@
 enum key_listing_form {
 	KEY_LISTING_KEYS,
 	KEY_LISTING_COUNT,
-	KEY_LISTING_PACKED,
+	/* Pages have the items' values where possible. */
+	KEY_LISTING_VALUES,
 };
 
 struct key_listing {
@@ -21,8 +22,11 @@ struct key_listing {
 	uint32_t partition; /* that it is about, or that could not be listed */
 
 	struct admin_retry *retry; /* NULL = the first failure ends the list */
-	/* The caller may set this for a list of all keys. Pages then have values where possible. */
+	/* This is NULL until the members' addresses are known. */
 	struct owner_pages *owners;
+	/* Without 'retry', the first relayed page starts a search for those addresses. */
+	struct owner_search *search;
+	bool has_searched;
 	struct ctl *ctl;
 	enum key_listing_form form;
 	char *prefix;   /* as it is in an address */
@@ -36,8 +40,9 @@ enum ctl_exit key_listing_open(struct key_listing *listing, struct ctl *ctl, int
 			       enum key_listing_form form);
 /* Explains an empty result of these arguments to somebody who has given a pattern, as Redis takes. */
 void key_listing_explain_empty(struct ctl *ctl, int argc, char **argv);
-/* Opens a listing of all keys, packed, and through failovers. */
-enum ctl_exit key_listing_open_all(struct key_listing *listing, struct admin_retry *retry);
+/* Opens a listing of all keys that outlasts failovers. It asks the members that 'owners' knows. */
+enum ctl_exit key_listing_open_all(struct key_listing *listing, struct owner_pages *owners,
+				   enum key_listing_form form);
 void key_listing_close(struct key_listing *listing);
 
 /* Leaves out the partitions before this one. */
@@ -45,5 +50,8 @@ void key_listing_start_at(struct key_listing *listing, uint32_t partition);
 
 /* Gets the next page; false at the end, or after a failure, which 'code' tells. */
 bool key_listing_next(struct key_listing *listing, enum ctl_exit *code);
+
+/* Reports that the present page is damaged. */
+enum ctl_exit key_listing_fail_to_read(const struct key_listing *listing);
 
 #endif

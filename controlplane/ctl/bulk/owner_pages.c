@@ -28,27 +28,25 @@ static uint32_t find_owner(struct owner_pages *pages, uint32_t partition)
 	return index;
 }
 
-/* Only an owner that serves the partition sends both fields. An address may lead to another
- * cluster.
+/* Only the owner adds its cluster's id, and it asks for a wait unless it serves the partition. An
+ * address may lead to another cluster.
  */
 static bool is_from_owner(const struct owner_pages *pages, const json_t *page)
 {
-	return json_value_at(page, "records_size") &&
+	return page && !json_value_at(page, "retry_after_ms") &&
 	       strcmp(json_text_at(page, "cluster_id"), pages->retry->cluster_id) == 0;
 }
 
-json_t *owner_pages_get(struct owner_pages *pages, uint32_t partition, const char *after)
+json_t *owner_pages_get(struct owner_pages *pages, uint32_t partition, const char *path)
 {
 	struct admin_retry *retry = pages->retry;
 	const uint32_t index = find_owner(pages, partition);
 	const uint64_t asked_ms = command_steady_ms();
-	char path[128];
 	json_t *page;
 
 	if (index == retry->member_count || asked_ms < pages->rest_ends_ms[index] ||
 	    (!pages->is_proven[index] && index != retry->turn && asked_ms < pages->try_at_ms))
 		return NULL;
-	snprintf(path, sizeof(path), "/v1/keys?values=1%s%s", after[0] ? "&after=" : "", after);
 	page = admin_retry_ask(retry, index, path);
 	pages->is_proven[index] = is_from_owner(pages, page);
 	if (pages->is_proven[index])

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Gets pages of items straight from the owners of their partitions. That is only a short cut: where
- * it fails, the caller lists the same page's keys at any member, and reads them from the data port.
+/* Gets pages of keys or items straight from the owners of their partitions. That is only a short cut:
+ * where it fails, the caller asks any member for the same page, and reads values from the data port.
  */
 #ifndef CONTROLPLANE_CTL_OWNER_PAGES_H
 #define CONTROLPLANE_CTL_OWNER_PAGES_H
@@ -20,8 +20,8 @@ struct owner_pages {
 	uint64_t try_at_ms;
 };
 
-/* Returns the page with values that begins at the cursor 'after', or NULL. The caller owns it. */
-json_t *owner_pages_get(struct owner_pages *pages, uint32_t partition, const char *after);
+/* Asks the partition's owner for the packed page at 'path'. Returns it, or NULL. The caller owns it. */
+json_t *owner_pages_get(struct owner_pages *pages, uint32_t partition, const char *path);
 void owner_pages_fini(struct owner_pages *pages);
 
 #endif

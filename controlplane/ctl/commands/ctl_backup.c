@@ -48,9 +48,8 @@ static enum ctl_exit write_backup(struct ctl *ctl, struct cluster_link *link, st
 	struct export_job job = { .out = out, .backup = backup };
 	struct owner_pages owners = { .retry = &link->watch.retry };
 	struct key_listing listing;
-	enum ctl_exit code = key_listing_open_all(&listing, &link->watch.retry);
+	enum ctl_exit code = key_listing_open_all(&listing, &owners, KEY_LISTING_VALUES);
 
-	listing.owners = &owners;
 	if (loss_watch_has_earlier_loss(&link->watch))
 		command_fail(ctl, CTL_OK,
 			     "warning: godwitctl cluster check reports an earlier loss of items, "

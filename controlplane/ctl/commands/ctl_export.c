@@ -229,7 +229,6 @@ static uint64_t count_failed(const struct export *export)
 static enum ctl_exit export_pages(struct export *export, struct key_listing *listing)
 {
 	uint64_t asked_ms = command_unix_ms();
-	struct ctl *ctl = export->ctl;
 	enum ctl_exit code = CTL_OK;
 
 	for (; key_listing_next(listing, &code); asked_ms = command_unix_ms()) {
@@ -238,8 +237,7 @@ static enum ctl_exit export_pages(struct export *export, struct key_listing *lis
 		if (read_page(export, listing->page, asked_ms))
 			code = export_page(export);
 		else
-			code = command_fail(ctl, CTL_ERROR,
-					    "the list of keys from %s cannot be read", ctl->admin);
+			code = key_listing_fail_to_read(listing);
 	}
 	return code;
 }
@@ -296,7 +294,7 @@ static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
 
 	if (from && (!command_read_partition(from, &partition) || partition > UINT32_MAX))
 		return command_usage(ctl, "--from-partition %s: expected a number", from);
-	code = key_listing_open(&listing, ctl, argc, argv, KEY_LISTING_PACKED);
+	code = key_listing_open(&listing, ctl, argc, argv, KEY_LISTING_VALUES);
 	if (from)
 		key_listing_start_at(&listing, (uint32_t)partition);
 	if (code == CTL_OK)

@@ -332,14 +332,16 @@ static enum ctl_exit visit_page(struct copy *copy, const json_t *json, visit_fn 
 
 static enum ctl_exit visit_cluster(struct copy *copy, visit_fn *visit)
 {
+	struct owner_pages owners = { .retry = &copy->link.watch.retry };
 	struct key_listing listing;
-	enum ctl_exit code = key_listing_open_all(&listing, &copy->link.watch.retry);
+	enum ctl_exit code = key_listing_open_all(&listing, &owners, KEY_LISTING_KEYS);
 
 	while (key_listing_next(&listing, &code))
 		code = command_is_interrupted()
 			       ? command_fail(copy->ctl, CTL_ERROR, "interrupted by a signal")
 			       : visit_page(copy, listing.page, visit);
 	key_listing_close(&listing);
+	owner_pages_fini(&owners);
 	return code;
 }
 

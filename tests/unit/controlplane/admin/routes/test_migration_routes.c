@@ -566,6 +566,28 @@ static void a_partition_that_is_not_served_is_asked_for_again(void)
 	stage_fini();
 }
 
+/* This node serves nothing. The other member answers with these counts, or fails. */
+static void expect_count(int status, const char *answer, json_int_t count, const char *next)
+{
+	json_t *body = json_loads(answer, 0, NULL);
+
+	stage_init();
+	CU_ASSERT_EQUAL(list_keys("count=1"), 0);
+	CU_ASSERT_EQUAL_FATAL(stage.asked_count, 1);
+	stage.asked[0].done(stage.asked[0].context, status, body);
+	CU_ASSERT(stage.is_finished);
+	CU_ASSERT_EQUAL(json_integer_value(json_object_get(stage.reply.json, "count")), count);
+	CU_ASSERT_STRING_EQUAL(json_string_value(json_object_get(stage.reply.json, "next")), next);
+	json_decref(body);
+	stage_fini();
+}
+
+static void a_count_of_all_items_ends_at_the_first_partition_that_nobody_has_counted(void)
+{
+	expect_count(200, "{\"counts\": [5, 0, 7, null, 100]}", 12, "3.0.0.0");
+	expect_count(404, "{}", 0, "0.0.0.0");
+}
+
 static void a_list_that_is_asked_for_wrongly_says_what_is_expected(void)
 {
 	static const char *const queries[] = { "after=64.0.0.0", "after=x", "prefix=a%00b",
@@ -1056,6 +1078,7 @@ int main(void)
 		UNIT_TEST(only_sizes_that_can_be_added_up_are_taken),
 		UNIT_TEST(keys_are_asked_of_the_node_that_owns_their_partition),
 		UNIT_TEST(a_partition_that_is_not_served_is_asked_for_again),
+		UNIT_TEST(a_count_of_all_items_ends_at_the_first_partition_that_nobody_has_counted),
 		UNIT_TEST(a_list_that_is_asked_for_wrongly_says_what_is_expected),
 		UNIT_TEST(an_order_for_this_node_is_begun_here),
 		UNIT_TEST(an_order_for_another_node_is_passed_on_and_its_answer_back),

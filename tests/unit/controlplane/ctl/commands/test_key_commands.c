@@ -5,18 +5,24 @@
 
 #include <string.h>
 
+#define USERS "GET /v1/keys?prefix=user%3A%20%C3%A4&packed=1"
+/* The node that is asked adds this to the pages of its own partitions. */
+#define OWN "{\"cluster_id\": \"1\", "
+/* This is the packed key "a". */
+#define KEY_A "\"packed_base64\": \"AAAAAAAAAAEAAAAAAAAAAAAAAAEBYQ==\", "
+
 #define PAGES                                                                                      \
-	{ .request = "GET /v1/keys?prefix=user%3A%20%C3%A4",                                       \
+	{ .request = USERS,                                                                        \
 	  .status = 200,                                                                           \
-	  .reply = "{\"keys\": [{\"key\": \"user: \u00e4\", \"size\": 3, \"ttl_ms\": null}], "     \
-		   "\"next\": \"0.9.12.1\"}" },                                                    \
-		{ .request = "GET /v1/keys?prefix=user%3A%20%C3%A4&after=0.9.12.1",                \
+	  .reply = OWN "\"packed_base64\": \"AAAAAAAAAAEAAAAAAAAAAAAAAAMIdXNlcjogw6Q=\", "         \
+		       "\"next\": \"0.9.12.1\"}" },                                                \
+		{ .request = USERS "&after=0.9.12.1",                                              \
 		  .status = 200,                                                                   \
-		  .reply = "{\"keys\": [], \"next\": \"1.0.0.0\", \"retry_after_ms\": 100}" },     \
-		{ .request = "GET /v1/keys?prefix=user%3A%20%C3%A4&after=1.0.0.0",                 \
+		  .reply = OWN "\"keys\": [], \"next\": \"1.0.0.0\", \"retry_after_ms\": 100}" },  \
+		{ .request = USERS "&after=1.0.0.0",                                               \
 		  .status = 200,                                                                   \
-		  .reply = "{\"keys\": [{\"key_base64\": \"dXNlcgob\", \"size\": 0, \"ttl_ms\": "  \
-			   "7}], \"next\": null}" }
+		  .reply = "{\"packed_base64\": \"AAAAAAAAAAEAAAAAAAAD7wAAAAAGdXNlcgob\", "            \
+			   "\"now_ms\": 1000, \"next\": null}" }
 
 static void keys_come_page_by_page_and_steer_no_terminal(void)
 {
@@ -30,17 +36,58 @@ static void keys_come_page_by_page_and_steer_no_terminal(void)
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, steps, CTL_WORDS("-o", "json", "keys", "user: \u00e4"));
 	CU_ASSERT_STRING_EQUAL(run.out, "{\"key\":\"user: \u00e4\",\"size\":3,\"ttl_ms\":null}\n"
-					"{\"key_base64\":\"dXNlcgob\",\"size\":0,\"ttl_ms\":7}\n");
+					"{\"key\":\"user\\n\\u001B\",\"size\":0,\"ttl_ms\":7}\n");
+	ctl_run_fini(&run);
+}
+
+/* The search for the owners fails, and is not tried again. */
+static void pages_are_relayed_if_the_owners_cannot_be_found(void)
+{
+	static const struct fake_step steps[] = {
+		{ .request = "GET /v1/keys?prefix=&packed=1",
+		  .status = 200,
+		  .reply = "{" KEY_A "\"next\": \"1.0.0.0\"}" },
+		{ .request = "GET /v1/cluster", .status = 403, .reply = "{}" },
+		{ .request = "GET /v1/keys?prefix=&packed=1&after=1.0.0.0",
+		  .status = 200,
+		  .reply = "{" KEY_A "\"next\": \"2.0.0.0\"}" },
+		{ .request = "GET /v1/keys?prefix=&packed=1&after=2.0.0.0",
+		  .status = 200,
+		  .reply = "{" KEY_A "\"next\": null}" },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("keys"));
+	CU_ASSERT_EQUAL(run.code, CTL_OK);
+	CU_ASSERT_STRING_EQUAL(run.out, "a\na\na\n");
+	CU_ASSERT_STRING_EQUAL(run.err, "");
+	ctl_run_fini(&run);
+}
+
+static void a_page_that_is_cut_off_is_a_failure(void)
+{
+	static const struct fake_step steps[] = {
+		{ .request = "GET /v1/keys?prefix=&packed=1",
+		  .status = 200,
+		  .reply = "{\"packed_base64\": \"AAAA\", \"next\": null}" },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("keys"));
+	CU_ASSERT_EQUAL(run.code, CTL_ERROR);
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "cannot be read"));
 	ctl_run_fini(&run);
 }
 
 static void counts_are_added_up(void)
 {
 	static const struct fake_step steps[] = {
-		{ .request = "GET /v1/keys?prefix=&count=1",
+		{ .request = "GET /v1/keys?prefix=&packed=1&count=1",
 		  .status = 200,
-		  .reply = "{\"count\": 5000000000, \"next\": \"1.0.0.0\"}" },
-		{ .request = "GET /v1/keys?prefix=&count=1&after=1.0.0.0",
+		  .reply = OWN "\"count\": 5000000000, \"next\": \"1.0.0.0\"}" },
+		{ .request = "GET /v1/keys?prefix=&packed=1&count=1&after=1.0.0.0",
 		  .status = 200,
 		  .reply = "{\"count\": 2, \"next\": null}" },
 		{ 0 },
@@ -56,10 +103,10 @@ static void counts_are_added_up(void)
 static void a_list_that_ends_early_is_a_failure(void)
 {
 	static const struct fake_step steps[] = {
-		{ .request = "GET /v1/keys?prefix=",
+		{ .request = "GET /v1/keys?prefix=&packed=1",
 		  .status = 200,
-		  .reply = "{\"keys\": [{\"key\": \"a\"}], \"next\": \"1.0.0.0\"}" },
-		{ .request = "GET /v1/keys?prefix=&after=1.0.0.0",
+		  .reply = OWN KEY_A "\"next\": \"1.0.0.0\"}" },
+		{ .request = "GET /v1/keys?prefix=&packed=1&after=1.0.0.0",
 		  .status = 503,
 		  .reply = "{\"error\": {\"message\": \"its owner is dead\"}}" },
 		{ 0 },
@@ -104,7 +151,7 @@ static void an_empty_variable_selects_neither_all_keys_nor_none(void)
 static void a_prefix_that_looks_like_an_option_stands_behind_two_dashes(void)
 {
 	static const struct fake_step steps[] = {
-		{ .request = "GET /v1/keys?prefix=--wide&count=1",
+		{ .request = "GET /v1/keys?prefix=--wide&packed=1&count=1",
 		  .status = 200,
 		  .reply = "{\"count\": 2, \"next\": null}" },
 		{ 0 },
@@ -120,12 +167,12 @@ static void a_prefix_that_looks_like_an_option_stands_behind_two_dashes(void)
 static void a_partition_that_nobody_serves_is_not_waited_for_without_end(void)
 {
 	static const struct fake_step steps[] = {
-		{ .request = "GET /v1/keys?prefix=",
+		{ .request = "GET /v1/keys?prefix=&packed=1",
 		  .status = 200,
-		  .reply = "{\"keys\": [], \"next\": \"1.0.0.0\", \"retry_after_ms\": 20000}" },
-		{ .request = "GET /v1/keys?prefix=&after=1.0.0.0",
+		  .reply = OWN "\"keys\": [], \"next\": \"1.0.0.0\", \"retry_after_ms\": 20000}" },
+		{ .request = "GET /v1/keys?prefix=&packed=1&after=1.0.0.0",
 		  .status = 200,
-		  .reply = "{\"keys\": [], \"next\": \"1.0.0.0\", \"retry_after_ms\": 20000}" },
+		  .reply = OWN "\"keys\": [], \"next\": \"1.0.0.0\", \"retry_after_ms\": 20000}" },
 		{ 0 },
 	};
 	struct ctl_run run;
@@ -140,6 +187,8 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(keys_come_page_by_page_and_steer_no_terminal),
+		UNIT_TEST(pages_are_relayed_if_the_owners_cannot_be_found),
+		UNIT_TEST(a_page_that_is_cut_off_is_a_failure),
 		UNIT_TEST(counts_are_added_up),
 		UNIT_TEST(a_list_that_ends_early_is_a_failure),
 		UNIT_TEST(an_empty_variable_selects_neither_all_keys_nor_none),

@@ -225,11 +225,11 @@ static void other_memory_is_told_where_a_node_knows_it(void)
 static void the_largest_items_are_found_on_all_pages(void)
 {
 	static const struct fake_step steps[] = {
-		GET("/v1/keys?prefix=",
-		    "{\"keys\": [{\"key\": \"a\", \"size\": 10}, {\"key\": \"b\", "
-		    "\"size\": 2048}], \"next\": \"1.0.0.0\"}"),
-		GET("/v1/keys?prefix=&after=1.0.0.0",
-		    "{\"keys\": [{\"key\": \"c\", \"size\": 300}], \"next\": null}"),
+		GET("/v1/keys?prefix=&packed=1",
+		    "{\"cluster_id\": \"1\", \"next\": \"1.0.0.0\", \"packed_base64\": "
+		    "\"AAAAAAAAAAEAAAAAAAAAAAAAAAoBYQAAAAAAAAABAAAAAAAAAAAAAAgAAWI=\"}"),
+		GET("/v1/keys?prefix=&packed=1&after=1.0.0.0",
+		    "{\"packed_base64\": \"AAAAAAAAAAEAAAAAAAAAAAAAASwBYw==\", \"next\": null}"),
 		{ 0 },
 	};
 	struct ctl_run run;
