@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -106,6 +107,15 @@ void command_pause(struct ctl *ctl, uint32_t ms)
 
 	(void)ctl;
 	nanosleep(&time, NULL);
+}
+
+void command_pause_between_looks(struct ctl *ctl, uint64_t *waited_ms, uint32_t pause_ms_max)
+{
+	constexpr uint64_t PAUSE_MS_MIN = 10;
+	const uint32_t ms = (uint32_t)MIN(MAX(*waited_ms / 2, PAUSE_MS_MIN), pause_ms_max);
+
+	ctl->pause(ctl, ms);
+	*waited_ms += ms;
 }
 
 static uint64_t clock_ms(clockid_t clock)

@@ -131,6 +131,12 @@ bool command_read_partition(const char *text, json_int_t *partition);
 /* What ctl->pause is, unless a test says otherwise. */
 void command_pause(struct ctl *ctl, uint32_t ms);
 
+/* Pauses between two looks at work that may end at any moment, and adds the time to '*waited_ms',
+ * which begins as 0. The pauses grow with that sum up to 'pause_ms_max', so the end of short work is
+ * seen at once, and long work is not disturbed by questions.
+ */
+void command_pause_between_looks(struct ctl *ctl, uint64_t *waited_ms, uint32_t pause_ms_max);
+
 /* After command_catch_signals(), the first SIGINT, SIGTERM or SIGHUP only interrupts system calls.
  * command_raise_caught_signal() ends the process by that signal, if one has come.
  */

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <rte_common.h>
@@ -593,6 +594,9 @@ void snapshot_scheduler_order(struct snapshot_scheduler *scheduler)
 		(spares_file(scheduler) ? !has_writes(scheduler) : close_file(scheduler));
 
 	scheduler->is_ordered = scheduler_may_save(scheduler) && !is_needless;
+	/* The save need not wait for the timer of the ticks. */
+	if (scheduler->is_ordered && scheduler->options.job_end_fd > 0)
+		eventfd_write(scheduler->options.job_end_fd, 1);
 }
 
 static void end_work(struct snapshot_scheduler *scheduler)

@@ -62,13 +62,13 @@ static void drop_problems(json_t *problems, const char *kind)
 static enum ctl_exit get_settled(struct ctl *ctl, bool (*is_unsettled)(const json_t *cluster),
 				 json_t **cluster)
 {
-	for (int waited_ms = 0;; waited_ms += POLL_MS) {
+	for (uint64_t waited_ms = 0;;) {
 		enum ctl_exit code = admin_get(ctl, "/v1/cluster", cluster);
 
 		if (code != CTL_OK || waited_ms >= NEWS_MS_MAX || !is_unsettled(*cluster))
 			return code;
 		json_decref(*cluster);
-		ctl->pause(ctl, POLL_MS);
+		command_pause_between_looks(ctl, &waited_ms, POLL_MS);
 	}
 }
 

@@ -13,8 +13,9 @@
 #include "controlplane/util/printable.h"
 
 #define POLL_MS 200
+/* A migration that is not listed for so long is given up. */
+#define BLIND_MS_MAX 5000u
 /* Looks in a row at which nothing is to be seen of what was begun, until it is given up. */
-#define BLIND_LOOKS_MAX 25
 #define IDLE_LOOKS_MAX 100
 #define MAP_LOOKS_MAX 15
 
@@ -45,7 +46,9 @@ struct wait {
 	json_int_t partition;
 	const char *to;
 	uint64_t since_ms;
-	uint32_t blind_looks;
+	/* These are sums of the pauses: up to now, and up to the last look that has seen it. */
+	uint64_t waited_ms;
+	uint64_t seen_ms;
 };
 
 static enum ctl_exit tell_end(struct ctl *ctl, const json_t *past)
@@ -70,7 +73,7 @@ static bool look(struct ctl *ctl, struct wait *wait, const json_t *list, enum ct
 						 command_steady_ms() - wait->since_ms);
 
 	if (job) {
-		wait->blind_looks = 0;
+		wait->seen_ms = wait->waited_ms;
 		if (command_begin_progress(ctl))
 			migration_view_job(job, ctl->out);
 		fflush(ctl->out);
@@ -80,7 +83,7 @@ static bool look(struct ctl *ctl, struct wait *wait, const json_t *list, enum ct
 		*code = tell_end(ctl, past);
 		return true;
 	}
-	if (++wait->blind_looks < BLIND_LOOKS_MAX)
+	if (wait->waited_ms - wait->seen_ms < BLIND_MS_MAX)
 		return false;
 	*code = command_fail(ctl, CTL_UNKNOWN,
 			     "the migration is not listed any longer: run godwitctl partitions to "
@@ -102,7 +105,7 @@ static enum ctl_exit wait_for_migration(struct ctl *ctl, struct wait *wait)
 		is_over = look(ctl, wait, list, &code);
 		json_decref(list);
 		if (!is_over)
-			ctl->pause(ctl, POLL_MS);
+			command_pause_between_looks(ctl, &wait->waited_ms, POLL_MS);
 	} while (!is_over);
 	return code;
 }

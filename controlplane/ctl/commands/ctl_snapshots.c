@@ -144,6 +144,7 @@ static enum ctl_exit run_save(struct ctl *ctl, int argc, char **argv)
 {
 	struct tally tally = { 0 };
 	json_t *order, *reply = NULL;
+	uint64_t waited_ms = 0;
 	enum ctl_exit code;
 
 	if (argc > 1)
@@ -160,7 +161,7 @@ static enum ctl_exit run_save(struct ctl *ctl, int argc, char **argv)
 		json_decref(reply);
 		if (tally.saving == 0)
 			break;
-		ctl->pause(ctl, POLL_MS);
+		command_pause_between_looks(ctl, &waited_ms, POLL_MS);
 	}
 	return code;
 }

@@ -190,7 +190,7 @@ static void check_waits_shortly_for_a_member_that_has_just_joined(void)
 		{ 0 },
 	};
 	static const struct fake_step staying[] = {
-		{ .request = "GET /v1/cluster", .status = 200, .reply = fenced, .times = 16 },
+		{ .request = "GET /v1/cluster", .status = 200, .reply = fenced, .times = 24 },
 		ALL_SECURITY,
 		{ 0 },
 	};
@@ -201,7 +201,7 @@ static void check_waits_shortly_for_a_member_that_has_just_joined(void)
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, staying, CTL_WORDS("cluster", "check"));
 	CU_ASSERT_EQUAL(run.code, CTL_NO);
-	CU_ASSERT_EQUAL(run.paused_ms, 3000);
+	CU_ASSERT_EQUAL(run.paused_ms, 3105);
 	ctl_run_fini(&run);
 }
 

@@ -43,7 +43,7 @@ static void migrate_waits_until_the_partition_has_moved(void)
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
 	CU_ASSERT_STRING_EQUAL(run.out, "partition 7 has moved from a to b: 5 items, 1.0 KiB, in "
 					"350ms\n");
-	CU_ASSERT_EQUAL(run.paused_ms, 400);
+	CU_ASSERT_EQUAL(run.paused_ms, 20);
 	ctl_run_fini(&run);
 }
 
@@ -92,7 +92,7 @@ static void migrate_gives_up_when_nothing_is_to_be_seen_any_more(void)
 {
 	static const struct fake_step steps[] = {
 		BEGUN,
-		LOOK(200, LIST("", ""), FAKE_REPLY, 24),
+		LOOK(200, LIST("", ""), FAKE_REPLY, 33),
 		LOOK(200, LIST(JOB, ""), FAKE_REPLY, 1),
 		LOOK(200, LIST("", ""), FAKE_REPLY, 25),
 		{ 0 },
@@ -101,7 +101,7 @@ static void migrate_gives_up_when_nothing_is_to_be_seen_any_more(void)
 
 	ctl_run_steps(&run, steps, MIGRATE);
 	CU_ASSERT_EQUAL(run.code, CTL_UNKNOWN);
-	CU_ASSERT_EQUAL(run.paused_ms, 49 * 200);
+	CU_ASSERT_EQUAL(run.paused_ms, 5105 + 25 * 200);
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "the migration is not listed any longer"));
 	ctl_run_fini(&run);
 }
