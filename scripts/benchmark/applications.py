@@ -64,11 +64,13 @@ def go_command(build: pathlib.Path) -> list[str]:
     (package := gopath / "src/godwit").parent.mkdir(parents=True, exist_ok=True)
     package.unlink(missing_ok=True)
     package.symlink_to(TOP / "dataplane/client/go")
+    # Go would not link an existing program again for a changed libgodwit.a.
+    (gopath / "application").unlink(missing_ok=True)
     output_of([GO, "build", "-o", str(gopath / "application"), *map(str, sorted(SOURCES.glob("go/*.go")))],
               {"GO111MODULE": "off", "GOPATH": f"{gopath}:{DEBIAN_GOPATH}", "CGO_ENABLED": "1", "CC": os.environ.get("CC", "cc"),
                "GOCACHE": str(gopath.absolute() / f"cache-{headers}"),
                "PKG_CONFIG_SYSROOT_DIR": str(stage), "PKG_CONFIG_PATH": str(stage / "usr/local/lib/pkgconfig")})
-    return ["env", f"LD_LIBRARY_PATH={build}", str(gopath / "application")]
+    return [str(gopath / "application")]
 
 
 def c_command(build: pathlib.Path) -> list[str]:

@@ -28,7 +28,7 @@ test_the_package_passes_its_own_tests_with_the_race_detector() {
 	use_go
 	net_create a
 	node_start a --set data.port.kind=socket --set data.address=127.0.0.1/8 --set data.workers=2
-	GODWIT_TEST_SERVER=127.0.0.1 GODWIT_TEST_PID=$(node_pid a) in_net a env -C "$PACKAGE" go test -race -count=1 -vet=off .
+	GODWIT_TEST_SERVER=127.0.0.1 GODWIT_TEST_PID=$(node_pid a) in_net a env -C "$PACKAGE" go test -race -count=1 -timeout=5m -vet=off .
 }
 
 test_a_shape_agrees_with_the_model() {
@@ -45,7 +45,7 @@ test_the_page_is_true_with_a_prefix_and_a_module_from_git() {
 		fail "make install-client-tls"
 	use_go
 	unset PKG_CONFIG_SYSROOT_DIR
-	export PKG_CONFIG_PATH=$WORK/prefix/lib/pkgconfig LD_LIBRARY_PATH=$WORK/prefix/lib GOPATH=$WORK/_go GOFLAGS=-modcacherw GIT_ALLOW_PROTOCOL=file
+	export PKG_CONFIG_PATH=$WORK/prefix/lib/pkgconfig GOPATH=$WORK/_go GOFLAGS=-modcacherw GIT_ALLOW_PROTOCOL=file
 
 	git init -q -b main "$repository"
 	(cd "$TOP" && cp -r --parents dataplane/client/go "$repository")
@@ -65,8 +65,12 @@ test_the_page_is_true_with_a_prefix_and_a_module_from_git() {
 	in_net a bash -ec "$commands" >"$WORK/output" 2>&1 || fail "$commands"
 	expect_match "the module's folder" "$(go list -m -f '{{.Dir}}' godwit)" "^$GOPATH/pkg/mod/git.invalid/"
 	go build -o application
-	expect_match "libraries" "$(ldd application)" "$WORK/prefix/lib/libgodwit-tls.so"
+	expect_equal "shared libraries of Godwit" "$(readelf -d application | grep -c libgodwit || true)" 0
+	bash -ec "$(grep '^    go build .*-static' "$page")" >"$WORK/output" 2>&1 || fail "the static build"
+	expect_match "the static program" "$(readelf -d application)" "no dynamic section"
 	start_playground
+	expect_match "the static program's output" "$(in_net a ./application)" "session of ada"
+	in_net a "$GODWITCTL" flush >"$WORK/output" 2>&1 || fail "godwitctl flush"
 	# run_page makes its folder TMPDIR, where Go would ignore a go.mod.
 	mkdir page
 	ln -s ../page.log page/page.log

@@ -28,7 +28,9 @@ const (
 // applies to each part. Reads that time out after their part has received 8 MiB form another part.
 // Give the context a deadline to limit the whole call.
 func (c *Client) Batch(ctx context.Context, ops []Op) ([]Result, error) {
+	begun := c.beginObserving(ctx)
 	results := c.runInOrder(ctx, ops)
+	c.observe(ctx, ops, results, begun)
 	var failed []*Error
 	for i := range results {
 		if err, isFailure := results[i].Err.(*Error); isFailure {

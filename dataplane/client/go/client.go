@@ -141,13 +141,29 @@ func (c *Client) checkCall(ctx context.Context, name, key string) error {
 // Do executes one operation. It offers what the other methods leave out, such as client flags and
 // KeepTTL. The error is the result's Err.
 func (c *Client) Do(ctx context.Context, op Op) (Result, error) {
+	begun := c.beginObserving(ctx)
 	one := c.takeCall()
 	one.op[0] = op
 	one.ops, one.results = one.op[:], one.result[:]
 	c.run(ctx, one)
 	result := one.result[0]
+	c.observe(ctx, one.ops, one.results, begun)
 	c.releaseCall(one)
 	return result, result.Err
+}
+
+// beginObserving reads the clock only if the call will be observed, and otherwise returns the zero time.
+func (c *Client) beginObserving(ctx context.Context) (begun time.Time) {
+	if c.isOpened() && c.cluster.options.Observe != nil && ctx != nil {
+		return time.Now()
+	}
+	return time.Time{}
+}
+
+func (c *Client) observe(ctx context.Context, ops []Op, results []Result, begun time.Time) {
+	if !begun.IsZero() {
+		c.cluster.options.Observe(ctx, ops, results, time.Since(begun))
+	}
 }
 
 // run fills in the results of a call. If only some of its operations are within MaxPending, it

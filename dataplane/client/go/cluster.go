@@ -6,6 +6,8 @@
 package godwit
 
 /*
+// The archives come first, so the linker drops the shared libraries that pkg-config names after them.
+#cgo LDFLAGS: -l:libgodwit-tls.a -l:libgodwit.a -lssl -lcrypto -Wl,--as-needed
 #cgo pkg-config: godwit-tls
 #include <godwit_tls.h>
 #include <stdlib.h>
@@ -13,6 +15,7 @@ package godwit
 import "C"
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"runtime"
@@ -61,6 +64,13 @@ type Options struct {
 
 	// LocalAddr is the address to send from. By default the kernel chooses it.
 	LocalAddr netip.Addr
+
+	// Observe is the hook for metrics and traces. It is called once for each call on items, with
+	// all its operations and their results, also if they have failed. A batch is one call. It runs
+	// in the caller's goroutine just before the call returns, so many goroutines may run it at once.
+	// It must neither change the slices nor keep them. Ping, RemoveAll and calls with a nil
+	// context are not observed.
+	Observe func(ctx context.Context, ops []Op, results []Result, elapsed time.Duration)
 }
 
 // Login identifies a user by a secret or by a certificate. A client with a login encrypts all

@@ -5,6 +5,7 @@ package godwit_test
 import (
 	"context"
 	"errors"
+	"expvar"
 	"fmt"
 	"log"
 	"os"
@@ -42,6 +43,31 @@ func ExampleLogin() {
 		log.Fatal(err)
 	}
 	defer client.Close()
+}
+
+// This example counts operations by their kind and outcome. A trace's span would begin at
+// time.Now().Add(-elapsed), as a child of the span in ctx.
+func ExampleOptions_observe() {
+	counts := new(expvar.Map)
+	observe := func(ctx context.Context, ops []godwit.Op, results []godwit.Result, elapsed time.Duration) {
+		for i, op := range ops {
+			outcome := "answered"
+			if _, hasFailed := results[i].Err.(*godwit.Error); hasFailed {
+				outcome = "failed"
+			}
+			counts.Add(op.Kind.String()+" "+outcome, 1)
+		}
+	}
+	ctx := context.Background()
+	client, err := godwit.Open(ctx, os.Getenv("GODWIT_SERVER"), &godwit.Options{Observe: observe})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close()
+
+	client.GetMany(ctx, []string{"user:7", "user:8", ""})
+	fmt.Println(counts)
+	// Output: {"get answered": 2, "get failed": 1}
 }
 
 func ExampleClient_Batch() {
