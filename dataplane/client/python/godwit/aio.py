@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The client for asyncio: one socket, which the event loop watches, and any number of calls that wait."""
 import asyncio
+import math
 from typing import Any, AnyStr, Callable, Iterable, Mapping, Optional, TypeVar, Union, cast
 
 from godwit import operation
@@ -42,6 +43,8 @@ class AsyncClient:
         self._pending = Pending(self._handle, pending_max)
         self._loop: Optional[asyncio.AbstractEventLoop] = None
         self._timer: Optional[asyncio.TimerHandle] = None
+        # The timer expires at this time of the event loop. A time in the past means that there is none.
+        self._timer_at = -math.inf
         self._is_due = False
 
     def close(self) -> None:
@@ -157,6 +160,9 @@ class AsyncClient:
         return self._begin(lambda loop: call_of(loop.run_in_executor(None, run, self._handle.cluster)))
 
     def _run(self, wanted: Operation[T]) -> Call[T]:
+        loop = asyncio._get_running_loop()
+        if loop is not None and loop is self._loop and self._handle.pointer is not None:
+            return self._submit(loop, wanted)
         return self._begin(lambda loop: self._submit(loop, wanted))
 
     def _begin(self, start: Callable[[asyncio.AbstractEventLoop], Call[T]]) -> Call[T]:
@@ -190,7 +196,7 @@ class AsyncClient:
         if self._handle.pointer is None:
             raise GodwitError("the client is closed")
         if self._loop is None or self._loop.is_closed():
-            self._is_due = False
+            self._is_due, self._timer_at = False, -math.inf
             self._loop = asyncio.get_running_loop()
             self._loop.add_reader(LIBRARY.godwit_fd(self._handle.pointer), self._process)
         return self._loop
@@ -198,16 +204,29 @@ class AsyncClient:
     def _process(self) -> None:
         """Lets the library send and receive. It says when it wants to be called again, if nothing arrives before."""
         self._is_due = False
-        if self._timer:
-            self._timer.cancel()
-            self._timer = None
         if self._handle.pointer is None or self._loop is None:
             return
         try:
             self._pending.collect()
             wait_ms = LIBRARY.godwit_timeout_ms(self._handle.pointer)
             if wait_ms >= 0:
-                self._timer = self._loop.call_later(wait_ms / 1000, self._process)
+                self._process_within(self._loop, wait_ms / 1000)
         except BaseException:  # A signal handler has raised. The other calls go on if the program does.
             self._process_soon(self._loop)
             raise
+
+    def _process_within(self, loop: asyncio.AbstractEventLoop, seconds: float) -> None:
+        """Keeps a timer that expires soon enough. One needless turn costs less than a new timer for each call."""
+        now = loop.time()
+        if now < self._timer_at <= now + seconds:
+            return
+        self._timer_at = -math.inf
+        if self._timer:
+            self._timer.cancel()
+        self._timer = loop.call_later(seconds, self._on_timer)
+        self._timer_at = now + seconds
+
+    def _on_timer(self) -> None:
+        """An event loop with a coarse clock may call this before the timer's time."""
+        self._timer_at = -math.inf
+        self._process()

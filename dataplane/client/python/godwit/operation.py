@@ -147,7 +147,7 @@ class Operation(Generic[T]):
     def outcome(self, result: native.Result) -> T:
         """What the caller gets for a result of the library, or an error. Copies the value."""
         status = result.status
-        if status == Status.OK:
+        if not status:  # This is OK, and a number is faster than its name.
             return self.read(result)
         if status <= Status.VERSION_MISMATCH:
             return self.refusal

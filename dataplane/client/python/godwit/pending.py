@@ -24,12 +24,16 @@ INDEX_BITS = 28
 INDEX_MASK = (1 << INDEX_BITS) - 1
 
 
+def is_awaited(future: Future[Any]) -> bool:
+    return not future.done() and not future.get_loop().is_closed()
+
+
 class Work:
-    """The operations of one call, or the keys that it reads. 'combine' makes the result of a batch from its outcomes."""
+    """The operations of a batch, or the keys that it reads. 'combine' makes the call's result from their outcomes."""
     __slots__ = ("future", "operations", "keys", "combine", "count", "submitted", "outcomes", "has_failed", "stages")
 
     def __init__(self, future: Future[Any], operations: list[Operation[Any]], keys: list[bytes],
-                 combine: Optional[Callable[[list[Any]], Any]]) -> None:
+                 combine: Callable[[list[Any]], Any]) -> None:
         self.future, self.operations, self.keys, self.combine = future, operations, keys, combine
         self.count = len(operations or keys)
         self.submitted = 0
@@ -47,9 +51,6 @@ class Work:
         self.outcomes[index] = error
 
     def finish(self) -> None:
-        if self.combine is None:
-            (self.future.set_exception if self.has_failed else self.future.set_result)(self.outcomes[0])
-            return
         outcomes = [*map(self.outcomes.__getitem__, range(self.count))]
         if self.stages:
             outcomes = self.stages.in_given_order(outcomes)
@@ -65,6 +66,8 @@ class Pending:
     def __init__(self, handle: Handle, part_size: int) -> None:
         self._handle = handle
         self._part_size = min(part_size, PART_SIZE_MAX)
+        # Calls of one operation are found by its tag, and batches by their number.
+        self._singles: dict[int, tuple[Future[Any], Operation[Any]]] = {}
         self._works: dict[int, Work] = {}
         self._numbers = itertools.count(1)
         self._refusal = ctypes.c_int()
@@ -76,12 +79,10 @@ class Pending:
 
     def add_one(self, wanted: Operation[Any], future: Future[Any]) -> None:
         """Submits the operation of a call, or raises if the library refuses it."""
-        number, work = next(self._numbers), Work(future, [wanted], [], None)
-        work.submitted = 1
-        self._works[number] = work
-        if not LIBRARY.godwit_enqueue(self._handle.pointer, ctypes.byref(wanted.native), 1, number << INDEX_BITS,
-                                      ctypes.byref(self._refusal)):
-            del self._works[number]
+        tag = next(self._numbers) << INDEX_BITS
+        self._singles[tag] = future, wanted
+        if not LIBRARY.godwit_enqueue(self._handle.pointer, ctypes.byref(wanted.native), 1, tag, ctypes.byref(self._refusal)):
+            del self._singles[tag]
             raise error_of(self._refusal.value, wanted.name(), key=wanted.key)
 
     def add_batch(self, work: Work) -> None:
@@ -96,7 +97,8 @@ class Pending:
             self._deliver(COMPLETIONS_MAX)
         self._has_unread = True
         count: int = LIBRARY.godwit_collect(self._handle.pointer, self._completions, COMPLETIONS_MAX)
-        self._deliver(count)
+        if count:
+            self._deliver(count)
         self._has_unread = False
         return count
 
@@ -113,6 +115,7 @@ class Pending:
         for place, (tag, status, value, size) in enumerate(native.COMPLETION.iter_unpack(results)):
             work, index = find(tag >> INDEX_BITS), tag & INDEX_MASK
             if work is None:
+                self._end_single(tag, place)
                 continue
             outcomes = work.outcomes
             if index in outcomes:
@@ -129,10 +132,24 @@ class Pending:
             if len(outcomes) >= work.submitted:
                 self._go_on(tag >> INDEX_BITS, work)
 
+    def _end_single(self, tag: int, place: int) -> None:
+        """Ends the call of one operation with the result at 'place' in the array, unless it has ended before."""
+        if tag not in self._singles:
+            return
+        future, wanted = self._singles[tag]
+        if is_awaited(future):
+            try:
+                outcome = self._handle.outcome(wanted, self._completions[place].result)
+            except Exception as error:
+                future.set_exception(error)
+            else:
+                future.set_result(outcome)
+        del self._singles[tag]
+
     def _go_on(self, number: int, work: Work) -> None:
         """Submits the next part of a call that waits for no result, or ends the call."""
-        is_awaited = not work.future.done() and not work.future.get_loop().is_closed()
-        while is_awaited and len(work.outcomes) >= work.submitted < work.count:
+        is_wanted = is_awaited(work.future)
+        while is_wanted and len(work.outcomes) >= work.submitted < work.count:
             try:
                 self._submit_part(number, work)
             except BaseException:  # It is not known how much of the part has been submitted.
@@ -141,7 +158,7 @@ class Pending:
                 raise
         if len(work.outcomes) < work.submitted:
             return
-        if is_awaited:
+        if is_wanted:
             work.finish()
         del self._works[number]
 

@@ -184,6 +184,39 @@ class AsyncClients(unittest.TestCase):
         with self.assertRaisesRegex(ValueError, "pending_max is 1 to"):
             godwit.AsyncClient(self.address, pending_max=0)
 
+    def timers_for(self, *waits_ms: int) -> list[float]:
+        """Returns the delays of the timers that a client sets if the library asks for these waits, one after each call."""
+        async def call() -> list[float]:
+            loop = asyncio.get_running_loop()
+            async with godwit.AsyncClient(self.address, timeout=20) as client:
+                with mock.patch.object(loop, "call_later", wraps=loop.call_later) as call_later:
+                    for wait_ms in waits_ms:
+                        with mock.patch.object(LIBRARY, "godwit_timeout_ms", return_value=wait_ms):
+                            client.get("k").cancel()
+                            await asyncio.sleep(0)
+            return [timer.args[0] for timer in call_later.call_args_list]
+        return asyncio.run(call())
+
+    def test_calls_share_a_timer_unless_it_would_be_late(self):
+        self.assertEqual(self.timers_for(*[600_000] * 100), [600])
+        self.assertEqual(self.timers_for(600_000, 900_000, -1, 300_000, 600_000), [600, 300])
+
+    def test_a_timer_of_a_closed_event_loop_is_not_awaited(self):
+        async def abandon():
+            with mock.patch.object(LIBRARY, "godwit_timeout_ms", return_value=500):
+                client.get("k").cancel()
+                await asyncio.sleep(0)
+
+        async def call():
+            with mock.patch.object(LIBRARY, "godwit_timeout_ms", return_value=600):
+                await asyncio.wait_for(client.get("k"), 20)
+
+        client = godwit.AsyncClient(self.address, timeout=0.01)
+        self.addCleanup(client.close)
+        asyncio.run(abandon())
+        with self.assertRaises(godwit.UnavailableError):
+            asyncio.run(call())
+
     def interrupt_at(self, line):
         """Raises at the given line of those that the collecting of results runs. Returns whether there are so many."""
         def trace(frame, event, _):
