@@ -627,6 +627,8 @@ struct copy_need replication_wait_need(struct core *core, struct request *reques
 	replication->noted = (struct copy_need){ 0 };
 	if (request->has_dedup_slot)
 		return need;
+	/* This read may have asked for an acknowledgement, which only a full turn sends. */
+	core->calm_until_ms = 0;
 	lent_part_fill(core, request->mbuf);
 	if (need.has_no_room || !may_hold_read(core, request, need.stream_slot)) {
 		request->at = request->reply + put_off(core, request);

@@ -234,6 +234,7 @@ __rte_noinline void core_process_backlog(struct core *core)
 	enum drop_reason reasons[PORT_BURST_MAX];
 	struct rte_mbuf *mbufs[PORT_BURST_MAX];
 
+	core->calm_until_ms = 0;
 	process_parsed(core, mbufs, reasons, segment_join_burst(core, mbufs, reasons));
 }
 
@@ -259,7 +260,10 @@ void core_process_burst(struct core *core, struct rte_mbuf **mbufs, uint32_t cou
 		segment_join_begin(core, mbufs, reasons, count);
 		core_process_backlog(core);
 	} else {
+		core->plain_reads = 0;
 		process_parsed(core, mbufs, reasons, count);
+		if (core->plain_reads != count)
+			core->calm_until_ms = 0;
 	}
 	core_count_add(&core->counters, COUNT_FRAMES_RECEIVED, count);
 }

@@ -65,13 +65,13 @@ static inline struct item *peek_item(const struct execution *e)
  */
 static inline struct item *live_item(const struct execution *e)
 {
-	const struct core *core = e->core;
+	struct core *core = e->core;
 	struct item *item = peek_item(e);
 
 	if (!item || likely(item_is_marked_used(item)))
 		return item;
 	if (core->batch.ops[e->i].worker == core->index)
-		shard_mark_used(core->shard, core->batch.keys.keys[e->i].partition, item);
+		read_rule_mark_used(core, core->batch.keys.keys[e->i].partition, item);
 	else
 		item_mark_used(item);
 	return item;

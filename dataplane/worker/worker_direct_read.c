@@ -14,12 +14,10 @@ static bool use(struct core *core, const struct key_ref *key, struct item *item)
 		return false;
 	if (!item || likely(item_is_marked_used(item)))
 		return true;
-	if (read_rule_worker(core, key->partition) == core) {
-		shard_mark_used(core->shard, key->partition, item);
-		core->calm_until_ms = 0;
-		return true;
-	}
-	item_mark_used(item);
+	if (read_rule_worker(core, key->partition) == core)
+		read_rule_mark_used(core, key->partition, item);
+	else
+		item_mark_used(item);
 	return true;
 }
 

@@ -19,9 +19,10 @@
  *
  * Who gives a core work other than through its port or its guest's sockets rings its bell.
  *
- * A worker that rests in its guest's sockets is calm until the next thing is due. If a client wakes
- * it only for direct reads, its turn skips replication and background work, and it rests on. A
- * packet, mail, the bell, new routes, a request of the guest and an item's first use end the calm.
+ * A worker that rests in its guest's sockets is calm until the next thing is due. If clients wake it
+ * only to read whole items, directly or by datagrams, its turn skips replication and background
+ * work, and it rests on. Any other packet ends the calm. So do a full burst, mail, the bell, new
+ * routes, a request of the guest, a reply that waits for a replica, and an item's first use.
  */
 
 /* A core sleeps at most this long, because the control thread checks once a second that it turns.

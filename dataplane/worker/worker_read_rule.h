@@ -39,6 +39,15 @@ static inline bool read_rule_is_live(const struct core *core, const struct shard
 		 shard_is_flushed(shard, partition, item, now_ms));
 }
 
+/* Marks an item of the worker's own as used. That may be news for the replicas, which only a full
+ * turn sends.
+ */
+static inline void read_rule_mark_used(struct core *core, uint32_t partition, struct item *item)
+{
+	shard_mark_used(core->shard, partition, item);
+	core->calm_until_ms = 0;
+}
+
 /* Looks the keys up in their workers' shards. Returns a bit for each key whose shard may have had
  * flushed items. That is asked first, because their sweep may end right after the lookup.
  */
