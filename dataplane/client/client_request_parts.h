@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Declares what client_request.c, client_request_build.c and client_request_reply.c share. It runs
- * in the thread that uses the handle.
+/* Declares what client_request.c and the files client_request_*.c share. It runs in the thread that
+ * uses the handle.
  */
 #ifndef DATAPLANE_CLIENT_CLIENT_REQUEST_PARTS_H
 #define DATAPLANE_CLIENT_CLIENT_REQUEST_PARTS_H
@@ -76,9 +76,22 @@ void client_request_dissolve(struct godwit *client, struct client_request *reque
  */
 void client_request_query_all(struct godwit *client, struct client_request *request);
 
+/* Writes the request's whole datagram into 'bytes', which has room for WIRE_JOINED_SIZE_MAX, and
+ * seals it if the handle is sealed. If the cipher fails, the datagram is empty.
+ */
+struct client_datagram client_request_write_out(struct godwit *client,
+						struct client_request *request, uint8_t *bytes);
+
 /* ---- client_request_build.c ---- */
 
 /* Adds a value of 'size' bytes to the average from which the size of replies is estimated. */
 void client_request_note_value_size(struct godwit *client, uint32_t size, bool is_read);
+
+/* ---- client_request_bundle.c ---- */
+
+/* Sends the front of the outbox in one message if it is a whole upload that fits. Returns the
+ * number of requests that the kernel has taken, or 0. The caller takes them out of the outbox.
+ */
+uint32_t client_request_send_bundle(struct godwit *client);
 
 #endif

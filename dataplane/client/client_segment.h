@@ -37,6 +37,9 @@ bool client_segment_suits(const struct client_session *session,
  */
 uint32_t client_segment_batch_size(const struct client_session *session);
 
+/* Gives a datagram that is to be cut its number, and returns all of it as one fragment. */
+struct wire_fragment client_segment_whole(struct godwit *client, struct client_datagram datagram);
+
 /* Cuts a datagram, sealed if the handle is, for a path that takes 'path_size' bytes. The segments
  * get one size where padding allows it, so that those of equal datagrams can go to the kernel as
  * one message.

@@ -34,7 +34,7 @@ class Relay:
     def __init__(self) -> None:
         self.drops: Callable[[bytes], bool] = lambda _: False
         self.packets: list[bytes] = []
-        self.sender, self.longest_message = NODE, 0
+        self.sender, self.longest_message, self.message_count = NODE, 0, 0
         self.socket = socket.socket(type=socket.SOCK_DGRAM)
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 << 20)
         self.socket.setsockopt(socket.SOL_UDP, UDP_GRO, 1)
@@ -47,6 +47,7 @@ class Relay:
             size = int.from_bytes(control[0][2], sys.byteorder) if control else len(message)
             if sender != NODE:
                 self.sender, self.longest_message = sender, max(self.longest_message, len(message))
+                self.message_count += 1
             for packet in (message[at:at + size] for at in range(0, len(message), size)):
                 if packet[1] != SEGMENT and packet[2] not in (REQUEST, REPLY):  # The client must not learn the way around the relay.
                     packet = packet.replace(socket.inet_aton(NODE[0]), socket.inet_aton(RELAY[0]))
@@ -80,6 +81,44 @@ def eager(relay: Relay) -> None:
         assert client.get("k") == value
         client.set("k", value)
         assert relay.longest_message > 32000, "the parts have not left together"
+
+
+def bundle(relay: Relay) -> None:
+    """A short upload leaves in one message. A stall of this machine causes repetitions, so there are five tries."""
+    def count_messages(size: int) -> int:
+        value = os.urandom(size)
+        with relay.client() as client:
+            client.set("k", bytes(size))
+            client.set("k", bytes(size))
+            relay.message_count = 0
+            client.set("k", value)
+            count = relay.message_count
+            assert client.get("k") == value, size
+        return count
+
+    for size in 8193, 10000, 16328, 16329, 32768, 62000:
+        assert any(count_messages(size) == 1 for _ in range(5)), size
+
+
+def bundle_sizes(_: Relay) -> None:
+    """The write begins at each place of a segment, and the largest values no longer fit one message."""
+    with godwit.Client(NODE[0], timeout=20) as client:
+        for size in (*range(10000, 11500), *range(62000, 66000, 7)):
+            value = os.urandom(size)
+            client.set("k", value)
+            assert client.get("k") == value, size
+
+
+def bundle_loss(relay: Relay) -> None:
+    """Each segment of a bundle is lost in turn. A second execution of the CAS would be refused."""
+    for lost in range(1, 15):
+        value = os.urandom(20000)
+        with relay.client() as client:
+            client.set("k", bytes(20000))
+            version = client.set("k", bytes(20000))
+            relay.packets.clear()
+            relay.drops = lambda _: len(relay.packets) == lost
+            assert client.cas("k", value, version) and client.get("k") == value, lost
 
 
 def descriptor(relay: Relay) -> None:

@@ -23,6 +23,11 @@ test_no_call_waits_for_a_reply_that_it_does_not_need() {
 	calls a 127.0.0.1 eager descriptor guess direct last_parts expiry
 }
 
+test_a_short_upload_leaves_in_one_message() {
+	node_on_sockets
+	calls a 127.0.0.1 bundle bundle_sizes bundle_loss
+}
+
 test_an_imported_date_holds_while_its_write_waits() {
 	node_on_sockets
 	calls a 127.0.0.1 dates
