@@ -105,7 +105,8 @@ static int open_queue(struct port_datagrams *datagrams, uint16_t queue,
 {
 	struct datagram_queue *q = &datagrams->queues[queue];
 
-	q->fd = node_address_socket(&datagrams->options.address, SOCK_DGRAM);
+	/* For a blocking socket, each poll would lock its queue and check the first datagram. */
+	q->fd = node_address_socket(&datagrams->options.address, SOCK_DGRAM | SOCK_NONBLOCK);
 	if (q->fd < 0)
 		return failure_set(failure, -errno, "cannot open a UDP socket: %s",
 				   strerror(errno));
