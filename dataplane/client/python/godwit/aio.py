@@ -6,6 +6,7 @@ from typing import Any, AnyStr, Callable, Iterable, Mapping, Optional, TypeVar, 
 
 from godwit import operation
 from godwit.call import Call, call_of
+from godwit.client import SideClient
 from godwit.errors import GodwitError
 from godwit.handle import Cluster, Handle, Login, Settings
 from godwit.native import LIBRARY
@@ -28,7 +29,7 @@ class AsyncClient:
             names = await asyncio.gather(*[client.get(f"user:{number}") for number in range(100)])
 
     The methods are those of Client, and return coroutines. In the event loop a call begins at once, and is a future too.
-    Calls that are made before the event loop goes on share datagrams.
+    Calls that are made before the event loop goes on share datagrams. Only after a lone call, the next one leaves at once.
     Opening a client does not wait for a node; the first calls do. ping() and remove_all() run in the event loop's default executor.
 
     A cancelled call may have been executed. Host names are looked up in the event loop's thread, which can block it for some seconds:
@@ -38,8 +39,10 @@ class AsyncClient:
     def __init__(self, servers: Union[str, Iterable[str]], *, timeout: float = 1.0, local_address: Optional[str] = None,
                  login: Optional[Login] = None, pending_max: int = 65536) -> None:
         """See Client. While 'pending_max' operations wait for their results, another one fails at once with UnavailableError."""
-        self._settings = Settings(timeout, local_address, operation.checked("pending_max", pending_max, 1, 2**31))
-        self._handle = Handle(Cluster(servers, login), self._settings)
+        settings = Settings(timeout, local_address, operation.checked("pending_max", pending_max, 1, 2**31))
+        self._handle = Handle(Cluster(servers, login), settings)
+        # This makes the calls that the library offers only in a blocking form. Its handles need UDP ports of their own.
+        self._blocking = SideClient(self._handle.cluster, Settings(timeout, without_port(local_address or "")))
         self._pending = Pending(self._handle, pending_max)
         self._loop: Optional[asyncio.AbstractEventLoop] = None
         self._timer: Optional[asyncio.TimerHandle] = None
@@ -56,6 +59,7 @@ class AsyncClient:
         if self._timer:
             self._timer.cancel()
         self._pending.close()
+        self._blocking.close()
         self._handle.close()
 
     async def __aenter__(self) -> "AsyncClient":
@@ -130,10 +134,10 @@ class AsyncClient:
         return self._run_all(operation.list_operations(operations), list)
 
     def remove_all(self, delay: float = 0) -> Call[None]:
-        return self._run_in_thread(lambda handle: handle.remove_all(delay))
+        return self._run_in_thread(lambda: self._blocking.remove_all(delay))
 
     def ping(self, server: Optional[str] = None) -> Call[float]:
-        return self._run_in_thread(lambda handle: handle.ping(server))
+        return self._run_in_thread(lambda: self._blocking.ping(server))
 
     # ---- the library and the event loop ----
 
@@ -148,16 +152,8 @@ class AsyncClient:
         listed = list(keys)
         return self._begin(submit)
 
-    def _run_in_thread(self, call: Callable[[Handle], T]) -> Call[T]:
-        """Makes a call that the library offers only in a blocking form. It gets a handle of its own, with another UDP port."""
-        def run(cluster: Cluster) -> T:
-            handle = Handle(cluster, self._settings._replace(local_address=without_port(self._settings.local_address or "")))
-            try:
-                return call(handle)
-            finally:
-                handle.close()
-
-        return self._begin(lambda loop: call_of(loop.run_in_executor(None, run, self._handle.cluster)))
+    def _run_in_thread(self, call: Callable[[], T]) -> Call[T]:
+        return self._begin(lambda loop: call_of(loop.run_in_executor(None, call)))
 
     def _run(self, wanted: Operation[T]) -> Call[T]:
         loop = asyncio._get_running_loop()
@@ -182,9 +178,19 @@ class AsyncClient:
         return start(self._attach())
 
     def _submit(self, loop: asyncio.AbstractEventLoop, wanted: Operation[T]) -> Call[T]:
+        """A call that follows a lone one is sent at once, which saves a turn of the event loop. Others wait for more calls."""
         future: Call[T] = Call(loop=loop)
-        self._process_soon(loop)
-        self._pending.add_one(wanted, future)
+        if not self._pending.follows_lone_call():
+            self._process_soon(loop)
+            self._pending.add_one(wanted, future)
+            return future
+        try:
+            self._pending.add_one(wanted, future)
+            LIBRARY.godwit_flush(self._handle.pointer)
+            self._set_timer(loop)
+        except BaseException:  # A signal handler may have raised after the library has accepted the call.
+            self._process_soon(loop)
+            raise
         return future
 
     def _process_soon(self, loop: asyncio.AbstractEventLoop) -> None:
@@ -202,23 +208,22 @@ class AsyncClient:
         return self._loop
 
     def _process(self) -> None:
-        """Lets the library send and receive. It says when it wants to be called again, if nothing arrives before."""
+        """Lets the library send and receive."""
         self._is_due = False
         if self._handle.pointer is None or self._loop is None:
             return
         try:
             self._pending.collect()
-            wait_ms = LIBRARY.godwit_timeout_ms(self._handle.pointer)
-            if wait_ms >= 0:
-                self._process_within(self._loop, wait_ms / 1000)
+            self._set_timer(self._loop)
         except BaseException:  # A signal handler has raised. The other calls go on if the program does.
             self._process_soon(self._loop)
             raise
 
-    def _process_within(self, loop: asyncio.AbstractEventLoop, seconds: float) -> None:
-        """Keeps a timer that expires soon enough. One needless turn costs less than a new timer for each call."""
-        now = loop.time()
-        if now < self._timer_at <= now + seconds:
+    def _set_timer(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Sees to it that the library is called when it wants, if nothing arrives before. A timer that expires earlier stays, because
+        one needless turn costs less than a new timer for each call."""
+        seconds, now = LIBRARY.godwit_timeout_ms(self._handle.pointer) / 1000, loop.time()
+        if seconds < 0 or now < self._timer_at <= now + seconds:
             return
         self._timer_at = -math.inf
         if self._timer:

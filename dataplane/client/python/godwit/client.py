@@ -206,3 +206,10 @@ class Client:
         if (cluster := self._cluster) and cluster.pointer:
             return Handle(cluster, self._settings)
         raise GodwitError("the client is closed")
+
+
+class SideClient(Client):
+    """A client that shares the cluster and the login of another. Its first call opens its first handle."""
+
+    def __init__(self, cluster: Cluster, settings: Settings) -> None:
+        self._settings, self._cluster, self._idle = settings, cluster, []

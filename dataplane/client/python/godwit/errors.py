@@ -57,11 +57,10 @@ _ERRORS: dict[int, tuple[type[GodwitError], str]] = {
     Status.DENIED: (DeniedError, "Give the client the login of a user of users.file who has this right and this key"),
     Status.UNKNOWN: (OutcomeUnknownError, "It may have been executed: read the key before you repeat it"),
     Status.TIMEOUT: (UnavailableError, "Try again, or give the client a longer time-out"),
-    Status.NO_SERVER: (UnavailableError, "Nothing was sent. Check the address, that godwitd runs there, that its UDP ports can be "
-                                         "reached from here, that its data.allow admits this host, "
+    Status.NO_SERVER: (UnavailableError, "Nothing was sent. Check the address, or that the name has one, that godwitd runs there, "
+                                         "that its UDP ports can be reached from here, that its data.allow admits this host, "
                                          "and that all given servers are of one cluster"),
-    Status.INVALID_ARGUMENT: (UnavailableError, "Each server is ADDRESS, ADDRESS:PORT or [IPV6]:PORT, not link-local, "
-                                                "and a name needs an address"),
+    Status.INVALID_ARGUMENT: (UnavailableError, "Each server is ADDRESS, ADDRESS:PORT or [IPV6]:PORT, and not link-local"),
     Status.BUSY: (UnavailableError, "Wait for some of them first"),
     Status.CLOSED: (UnavailableError, "{effect}. Use a new client"),
     Status.VERSION_UNKNOWN: (GodwitError, "Install the libgodwit of the server's release"),

@@ -156,6 +156,7 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "godwit_remove_all": (ctypes.c_int, ctypes.c_void_p, ctypes.c_uint32),
     "godwit_operation_set_ttl": (ctypes.c_int, ctypes.c_void_p, ctypes.c_uint64),
     "godwit_submit": (ctypes.c_int, ctypes.c_void_p, ctypes.c_void_p, CALLBACK, ctypes.c_void_p),
+    "godwit_flush": (None, ctypes.c_void_p),
     "godwit_process": (ctypes.c_size_t, ctypes.c_void_p),
     "godwit_enqueue": (ctypes.c_size_t, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t, ctypes.c_uint64, ctypes.c_void_p),
     "godwit_enqueue_gets": (ctypes.c_size_t, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t, ctypes.c_uint64, ctypes.c_void_p),

@@ -70,6 +70,8 @@ class Pending:
         self._singles: dict[int, tuple[Future[Any], Operation[Any]]] = {}
         self._works: dict[int, Work] = {}
         self._numbers = itertools.count(1)
+        # The latest call was a single operation, and found no other call waiting.
+        self._was_alone = False
         self._refusal = ctypes.c_int()
         self._completions = (native.Completion * COMPLETIONS_MAX)()
         self._bytes = memoryview(self._completions).cast("B")
@@ -77,9 +79,14 @@ class Pending:
         self._has_unread = False
         self._is_closing = False
 
+    def follows_lone_call(self) -> bool:
+        """Returns whether the latest call was alone, and has ended."""
+        return self._was_alone and not self._singles
+
     def add_one(self, wanted: Operation[Any], future: Future[Any]) -> None:
         """Submits the operation of a call, or raises if the library refuses it."""
         tag = next(self._numbers) << INDEX_BITS
+        self._was_alone = not self._singles and not self._works
         self._singles[tag] = future, wanted
         if not LIBRARY.godwit_enqueue(self._handle.pointer, ctypes.byref(wanted.native), 1, tag, ctypes.byref(self._refusal)):
             del self._singles[tag]
@@ -88,6 +95,7 @@ class Pending:
     def add_batch(self, work: Work) -> None:
         """Submits the first part of a batch. An operation that the library refuses fails alone."""
         number = next(self._numbers)
+        self._was_alone = False
         self._works[number] = work
         self._go_on(number, work)
 

@@ -35,6 +35,11 @@ class Clients(unittest.TestCase):
             godwit.Client(self.address, connect_timeout=0.1)
         self.assertLess(time.monotonic() - start, 3)
 
+    def test_a_name_without_an_address_is_no_wrong_argument(self):
+        """A name with an empty label fails without a question to any name server."""
+        with self.assertRaisesRegex(godwit.UnavailableError, "no server answers.*that the name has one"):
+            godwit.Client("no..name", connect_timeout=0.1)
+
     def test_connecting_can_be_left_to_the_first_call(self):
         with godwit.Client([self.address, "127.0.0.1:1"], timeout=0.05, connect_timeout=0) as client:
             for call in (lambda: client.get("k"), lambda: client.set("k", b"v"), lambda: client.get_many(["a", "b"]),
@@ -216,6 +221,30 @@ class AsyncClients(unittest.TestCase):
         asyncio.run(abandon())
         with self.assertRaises(godwit.UnavailableError):
             asyncio.run(call())
+
+    def test_only_a_call_that_follows_a_lone_one_is_sent_at_once(self):
+        async def count_sent_at_once(client, count):
+            with mock.patch.object(LIBRARY, "godwit_flush", wraps=LIBRARY.godwit_flush) as flush:
+                calls = [client.get("k") for _ in range(count)]
+            outcomes = await asyncio.wait_for(asyncio.gather(*calls, return_exceptions=True), 20)
+            self.assertEqual([type(outcome) for outcome in outcomes], [godwit.UnavailableError] * count)
+            return flush.call_count
+
+        async def run():
+            async with godwit.AsyncClient(self.address, timeout=0.01) as client:
+                return [await count_sent_at_once(client, count) for count in (1, 1, 5, 5, 1, 1)]
+        self.assertEqual(asyncio.run(run()), [0, 1, 1, 0, 0, 1])
+
+    def test_pings_share_a_socket_until_the_client_is_closed(self):
+        async def run():
+            before = len(os.listdir("/proc/self/fd"))
+            async with godwit.AsyncClient(self.address, timeout=0.01) as client:
+                with mock.patch.object(LIBRARY, "godwit_cluster_open", wraps=LIBRARY.godwit_cluster_open) as opening:
+                    for _ in range(3):
+                        with self.assertRaises(godwit.UnavailableError):
+                            await client.ping(self.address)
+            self.assertEqual((opening.call_count, len(os.listdir("/proc/self/fd"))), (1, before))
+        asyncio.run(run())
 
     def interrupt_at(self, line):
         """Raises at the given line of those that the collecting of results runs. Returns whether there are so many."""
