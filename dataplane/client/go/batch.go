@@ -58,7 +58,7 @@ func (c *Client) runTogether(ctx context.Context, ops []Op) []Result {
 func (c *Client) runPart(ctx context.Context, ops []Op, results []Result) int {
 	part := c.takeCall()
 	defer c.releaseCall(part)
-	part.ops, part.results = ops, results[:len(ops)]
+	part.ops, part.results, part.tags = ops, results[:len(ops)], make([]uint64, 0, len(ops))
 	c.run(ctx, part)
 	return len(part.ops)
 }

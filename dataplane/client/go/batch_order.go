@@ -7,10 +7,23 @@
 
 package godwit
 
-import "context"
+import (
+	"context"
+	"hash/maphash"
+	"math/bits"
+)
 
 func (k Kind) onlyReads() bool {
 	return k == OpGet || k == OpGetItem || k == OpExists || k == OpTTL
+}
+
+func areReads(ops []Op) bool {
+	for i := range ops {
+		if !ops[i].Kind.onlyReads() {
+			return false
+		}
+	}
+	return true
 }
 
 // mayPass reports whether the order of two operations on one key cannot change the item.
@@ -25,14 +38,28 @@ func mayPass(a, b *Op) bool {
 		a.Delta == b.Delta && a.Initial == b.Initial && a.TTL == b.TTL
 }
 
+// mayRepeatKey reports whether two keys have the same hash. Most batches repeat no key, and this
+// shows it in a fraction of the time that filling a map takes.
+func mayRepeatKey(ops []Op) bool {
+	seed, hashes := maphash.MakeSeed(), make([]uint64, 2<<bits.Len(uint(len(ops))))
+	mask := uint64(len(hashes) - 1)
+	for i := range ops {
+		hash := maphash.String(seed, ops[i].Key) | 1<<63 // An empty place has 0.
+		place := hash & mask
+		for ; hashes[place] != 0; place = (place + 1) & mask {
+			if hashes[place] == hash {
+				return true
+			}
+		}
+		hashes[place] = hash
+	}
+	return false
+}
+
 // stagesOf returns the indexes of each stage's operations, or nil if all may run together. An
 // operation takes the earliest stage that its key allows.
 func stagesOf(ops []Op) [][]int {
-	reads := 0
-	for reads < len(ops) && ops[reads].Kind.onlyReads() {
-		reads++
-	}
-	if reads == len(ops) {
+	if areReads(ops) || !mayRepeatKey(ops) {
 		return nil
 	}
 	type use struct{ index, stage int }

@@ -19,8 +19,8 @@ import (
 const (
 	// The handle looks at the contexts of dozing callers this often.
 	lookPause = 5 * time.Millisecond
-	// A caller dozes for at most this long, which bounds the looks that each call costs.
-	maxDoze = 100 * time.Millisecond
+	// A caller is roused at this look at the latest, which bounds the work for calls that wait long.
+	maxLooks = 20
 )
 
 // A call is a list of operations for which one goroutine waits. It belongs to a handle, under that
@@ -35,6 +35,7 @@ type call struct {
 	signals chan struct{}
 	// The handle sets this before the first signal or never, so the caller reads it without the lock.
 	isRoused bool
+	looks    uint8 // The handle has looked at the context this often.
 
 	below *call    // This is the next older call on the handle's stack.
 	tags  []uint64 // The library has got the operations with these tags.
@@ -42,11 +43,10 @@ type call struct {
 	place int      // This is the call's index in dozers.calls, until it is roused.
 	cause error    // This is the context's error once the caller has cancelled.
 
-	dozesUntil time.Time
-
 	// A call of one operation keeps it here, so that it allocates nothing.
 	op     [1]Op
 	result [1]Result
+	tag    [1]uint64
 }
 
 // takeCall returns an empty call. Each client has a pool of its own, because a channel that was made
@@ -62,9 +62,7 @@ func (c *Client) takeCall() *call {
 
 func (c *Client) releaseCall(ended *call) {
 	if c.isOpened() {
-		signals, tags := ended.signals, ended.tags[:0]
-		*ended = call{}
-		ended.signals, ended.tags = signals, tags
+		*ended = call{signals: ended.signals}
 		c.spareCalls.Put(ended)
 	}
 }
@@ -93,16 +91,14 @@ type dozers struct {
 // add lets the caller doze, unless the call's deadline could pass before the next look.
 func (d *dozers) add(c *call, now time.Time) {
 	c.place, d.calls = len(d.calls), append(d.calls, c)
-	c.dozesUntil = now.Add(maxDoze)
-	if c.deadline.IsZero() {
-		return
-	}
-	// The timer may be late, so the margin is two pauses.
-	if doze := c.deadline.Sub(now) - 2*lookPause; doze <= 0 {
+	if c.isDeadlineNear(now) {
 		d.rouse(c)
-	} else if doze < maxDoze {
-		c.dozesUntil = now.Add(doze)
 	}
+}
+
+// isDeadlineNear leaves a margin of two pauses, because the timer may be late.
+func (c *call) isDeadlineNear(now time.Time) bool {
+	return !c.deadline.IsZero() && c.deadline.Sub(now) <= 2*lookPause
 }
 
 // remove does nothing for a call that was roused.
@@ -145,7 +141,8 @@ func (d *dozers) look(now time.Time) {
 	d.lookAt = time.Time{}
 	// A removal moves the last call, which this order has seen already.
 	for place := len(d.calls) - 1; place >= 0; place-- {
-		if c := d.calls[place]; !now.Before(c.dozesUntil) || c.ctx.Err() != nil {
+		c := d.calls[place]
+		if c.looks++; c.looks == maxLooks || c.isDeadlineNear(now) || c.ctx.Err() != nil {
 			d.rouse(c)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 )
 
 func TestWhenACallerIsRoused(t *testing.T) {
+	const maxDoze = maxLooks * lookPause
 	start := time.Now()
 	cancellable, cancel := context.WithCancel(context.Background())
 	defer cancel()

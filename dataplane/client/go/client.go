@@ -144,7 +144,7 @@ func (c *Client) Do(ctx context.Context, op Op) (Result, error) {
 	begun := c.beginObserving(ctx)
 	one := c.takeCall()
 	one.op[0] = op
-	one.ops, one.results = one.op[:], one.result[:]
+	one.ops, one.results, one.tags = one.op[:], one.result[:], one.tag[:0]
 	c.run(ctx, one)
 	result := one.result[0]
 	c.observe(ctx, one.ops, one.results, begun)

@@ -80,11 +80,14 @@ type parcel struct {
 // The methods below need the handle's lock.
 
 // pack takes over a call from the stack. Each operation without an error goes into the parcel, unless
-// the call's context has ended meanwhile, or the handle is closed.
+// the handle is closed, or the call has a write and its context has ended meanwhile. A needless read
+// does no harm, and asking a context costs a cache miss.
 func (h *handle) pack(c *call, now time.Time) {
-	cause := c.ctx.Err()
-	if cause == nil && h.isClosed {
+	var cause error
+	if h.isClosed {
 		cause = ErrClosed
+	} else if !areReads(c.ops) {
+		cause = c.ctx.Err()
 	}
 	h.waiting++
 	h.dozers.add(c, now)
