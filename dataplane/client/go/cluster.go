@@ -20,6 +20,7 @@ import (
 	"net/netip"
 	"runtime"
 	"strings"
+	"syscall"
 	"time"
 	"unsafe"
 )
@@ -224,6 +225,8 @@ func (c *cluster) open(name string, wait, timeout time.Duration) (*C.struct_godw
 		return native, nil
 	case code == C.GODWIT_SYSTEM_ERROR && errno != nil:
 		return nil, systemFailure(name, errno)
+	case code == C.GODWIT_NO_SERVER && errno == syscall.ENXIO:
+		return nil, failure(name, "", code, "no host name of the servers has an address; check their spelling, or try again when the nodes are up")
 	}
 	return nil, failure(name, "", code, c.reason(nil, code))
 }

@@ -150,7 +150,7 @@ var failures = map[status]struct {
 	C.GODWIT_UNKNOWN:          {ErrOutcomeUnknown, "repeat it only if it may be executed twice"},
 	C.GODWIT_TIMEOUT:          {ErrUnavailable, "try again, or raise Options.Timeout and the context's deadline"},
 	C.GODWIT_NO_SERVER:        {ErrUnavailable, "check that godwitd runs at this address, that its UDP ports can be reached, that its data.allow admits this host, and that all given servers are of one cluster"},
-	C.GODWIT_INVALID_ARGUMENT: {ErrInvalid, "give up to 16 servers as HOST, HOST:PORT or [IPV6]:PORT, with names that have an address"},
+	C.GODWIT_INVALID_ARGUMENT: {ErrInvalid, "give up to 16 servers as HOST, HOST:PORT or [IPV6]:PORT"},
 	C.GODWIT_NO_MEMORY:        {ErrUnavailable, "give this process more memory"},
 	C.GODWIT_BUSY:             {ErrBusy, "make fewer calls at once, or raise Options.MaxPending"},
 	C.GODWIT_SYSTEM_ERROR:     {ErrUnavailable, "check Options.LocalAddr and the limit of open files"},

@@ -220,6 +220,15 @@ func TestWrongOptions(t *testing.T) {
 	equal(t, must(c.Ping(ctx, server)) > 0, true)
 }
 
+// DNS allows no empty label, so the resolver asks no server.
+func TestANameWithoutAnAddressIsUnavailable(t *testing.T) {
+	_, err := godwit.Open(ctx, "peers..invalid", &godwit.Options{ConnectTimeout: 50 * time.Millisecond})
+	is(t, err, godwit.ErrUnavailable)
+	if errors.Is(err, godwit.ErrInvalid) || !strings.Contains(err.Error(), "no host name of the servers has an address") {
+		t.Errorf("the error hides the cause: %v", err)
+	}
+}
+
 func TestAPrintedLoginHidesItsSecret(t *testing.T) {
 	login := &godwit.Login{Admin: "a:7781", Secret: "sesame"}
 	text := fmt.Sprintf("%v %+v %#v %+v", login, *login, login, godwit.Options{Login: login})

@@ -366,7 +366,9 @@ func TestCloseLeavesNothingBehind(t *testing.T) {
 
 func TestOpenFollowsItsContextAndItsTimeout(t *testing.T) {
 	resume := stopNode(t)
-	is(t, errorOf(godwit.Open(ctx, server, &godwit.Options{ConnectTimeout: 50 * time.Millisecond})), godwit.ErrUnavailable)
+	_, err := godwit.Open(ctx, server, &godwit.Options{ConnectTimeout: 50 * time.Millisecond})
+	is(t, err, godwit.ErrUnavailable)
+	equal(t, strings.Contains(err.Error(), "check that godwitd runs at this address"), true)
 	goroutines, files := runtime.NumGoroutine(), count("/proc/self/fd")
 	short, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
 	defer cancel()
