@@ -9,6 +9,7 @@ package godwit
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 )
 
@@ -28,8 +29,14 @@ const (
 // applies to each part. Reads that time out after their part has received 8 MiB form another part.
 // Give the context a deadline to limit the whole call.
 func (c *Client) Batch(ctx context.Context, ops []Op) ([]Result, error) {
+	results := make([]Result, len(ops))
+	return results, c.runBatch(ctx, ops, results)
+}
+
+// runBatch fills in the results, which are empty, and returns the error of Batch.
+func (c *Client) runBatch(ctx context.Context, ops []Op, results []Result) error {
 	begun := c.beginObserving(ctx)
-	results := c.runInOrder(ctx, ops)
+	c.runInOrder(ctx, ops, results)
 	c.observe(ctx, ops, results, begun)
 	var failed []*Error
 	for i := range results {
@@ -38,20 +45,18 @@ func (c *Client) Batch(ctx context.Context, ops []Op) ([]Result, error) {
 		}
 	}
 	if failed != nil {
-		return results, &BatchError{Failures: failed, Total: len(ops)}
+		return &BatchError{Failures: failed, Total: len(ops)}
 	}
-	return results, nil
+	return nil
 }
 
 // runTogether executes operations in any order.
-func (c *Client) runTogether(ctx context.Context, ops []Op) []Result {
-	results := make([]Result, len(ops))
+func (c *Client) runTogether(ctx context.Context, ops []Op, results []Result) {
 	for start := 0; start < len(ops); {
 		end := start + c.runPart(ctx, ops[start:start+partSize(ops[start:])], results[start:])
 		c.finishReads(ctx, ops[start:end], results[start:end])
 		start = end
 	}
-	return results
 }
 
 // runPart executes the first operations, and returns how many. Options.MaxPending can limit them.
@@ -98,22 +103,53 @@ func partSize(ops []Op) (count int) {
 	return count
 }
 
-func opsOf(kind Kind, keys []string) []Op {
-	ops := make([]Op, len(keys))
-	for i, key := range keys {
-		ops[i] = Op{Kind: kind, Key: key}
+// A scratch has the operations and results of a batch whose caller sees neither. They take more
+// memory than small values do, so reusing them spares the garbage collector much work.
+type scratch struct {
+	ops     []Op
+	results []Result
+}
+
+var scratches = sync.Pool{New: func() any { return new(scratch) }}
+
+// takeScratch returns so many empty operations and results.
+func takeScratch(count int) *scratch {
+	s := scratches.Get().(*scratch)
+	if cap(s.ops) < count {
+		s.ops, s.results = make([]Op, count), make([]Result, count)
 	}
-	return ops
+	s.ops, s.results = s.ops[:count], s.results[:count]
+	return s
+}
+
+func (s *scratch) release() {
+	for i := range s.ops {
+		s.ops[i] = Op{}
+	}
+	for i := range s.results {
+		s.results[i] = Result{}
+	}
+	scratches.Put(s)
+}
+
+func scratchOf(kind Kind, keys []string) *scratch {
+	s := takeScratch(len(keys))
+	for i, key := range keys {
+		s.ops[i].Kind, s.ops[i].Key = kind, key
+	}
+	return s
 }
 
 // GetMany returns the values of those keys that are present. With a *BatchError, it returns those
 // that it could read.
 func (c *Client) GetMany(ctx context.Context, keys []string) (map[string][]byte, error) {
-	results, err := c.Batch(ctx, opsOf(OpGet, keys))
+	s := scratchOf(OpGet, keys)
+	defer s.release()
+	err := c.runBatch(ctx, s.ops, s.results)
 	values := make(map[string][]byte, len(keys))
-	for i := range results {
-		if results[i].Err == nil {
-			values[keys[i]] = results[i].Value
+	for i := range s.results {
+		if s.results[i].Err == nil {
+			values[keys[i]] = s.results[i].Value
 		}
 	}
 	return values, err
@@ -121,19 +157,22 @@ func (c *Client) GetMany(ctx context.Context, keys []string) (map[string][]byte,
 
 // SetMany stores a value for each key, as one Batch.
 func (c *Client) SetMany(ctx context.Context, values map[string][]byte, ttl time.Duration) error {
-	ops := make([]Op, 0, len(values))
+	s := takeScratch(len(values))
+	defer s.release()
+	ops := s.ops[:0]
 	for key, value := range values {
 		ops = append(ops, Op{Kind: OpSet, Key: key, Value: value, TTL: ttl})
 	}
-	_, err := c.Batch(ctx, ops)
-	return err
+	return c.runBatch(ctx, ops, s.results)
 }
 
 // DeleteMany deletes the keys as one Batch, and returns how many it has deleted for certain.
 func (c *Client) DeleteMany(ctx context.Context, keys []string) (deleted int, err error) {
-	results, err := c.Batch(ctx, opsOf(OpDelete, keys))
-	for i := range results {
-		if results[i].Err == nil {
+	s := scratchOf(OpDelete, keys)
+	defer s.release()
+	err = c.runBatch(ctx, s.ops, s.results)
+	for i := range s.results {
+		if s.results[i].Err == nil {
 			deleted++
 		}
 	}

@@ -85,12 +85,12 @@ func stagesOf(ops []Op) [][]int {
 // runInOrder executes a batch. Once an operation has timed out, the later ones on its key are not
 // sent. Otherwise each would wait for a timeout of its own, and a write with an unknown outcome could
 // still pass them.
-func (c *Client) runInOrder(ctx context.Context, ops []Op) []Result {
+func (c *Client) runInOrder(ctx context.Context, ops []Op, results []Result) {
 	stages := stagesOf(ops)
 	if stages == nil {
-		return c.runTogether(ctx, ops)
+		c.runTogether(ctx, ops, results)
+		return
 	}
-	results := make([]Result, len(ops))
 	timedOut := make(map[string]bool)
 	for _, stage := range stages {
 		var places []int
@@ -103,12 +103,13 @@ func (c *Client) runInOrder(ctx context.Context, ops []Op) []Result {
 				places, sent = append(places, i), append(sent, ops[i])
 			}
 		}
-		for i, result := range c.runTogether(ctx, sent) {
+		outcomes := make([]Result, len(sent))
+		c.runTogether(ctx, sent, outcomes)
+		for i, result := range outcomes {
 			results[places[i]] = result
 			if hasTimedOut(result.Err) {
 				timedOut[sent[i].Key] = true
 			}
 		}
 	}
-	return results
 }

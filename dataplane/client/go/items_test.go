@@ -135,6 +135,17 @@ func TestBatches(t *testing.T) {
 	}
 }
 
+func TestABatchInheritsNothingFromAnEarlierOne(t *testing.T) {
+	c := open(t, godwit.Options{})
+	for round := 0; round < 20; round++ { // The race detector makes pools forget at random.
+		is(t, c.SetMany(ctx, map[string][]byte{"a": []byte("1"), "b": []byte("2"), "": nil}, time.Hour), godwit.ErrInvalid)
+		first := must(c.GetMany(ctx, []string{"a", "b"}))
+		equal(t, must(c.DeleteMany(ctx, []string{"a"})), 1)
+		equal(t, must(c.GetMany(ctx, []string{"a", "c", "b"})), map[string][]byte{"b": []byte("2")})
+		equal(t, first, map[string][]byte{"a": []byte("1"), "b": []byte("2")})
+	}
+}
+
 func TestABatchKeepsTheOrderOfEachKey(t *testing.T) {
 	c := open(t, godwit.Options{})
 	large := godwit.Op{Kind: godwit.OpSet, Key: "k", Value: make([]byte, 900_000)}
