@@ -207,7 +207,7 @@ def stops():
 
     # The export stalls, since nobody reads it; what it has printed and what follows are all items.
     with subprocess.Popen([*CTL, "export"], stdout=subprocess.PIPE, stderr=subprocess.PIPE) as stalled:
-        first = stalled.stdout.read(100000)
+        first = stalled.stdout.read(300000)  # more than one page
         stalled.terminate()
         first += stalled.stdout.read()
         partition = stalled.stderr.read().decode().split("--from-partition ")[1].split(",")[0]
@@ -274,7 +274,8 @@ def progress():
     lines = b'{"key":"a","value":"1"}\n{"key":"b","value":"2"}\n'
     for command in ("import", "export"):
         shown = on_terminal(command, lines, False)
-        assert shown.startswith(f"1 items {command}ed\033[K\r".encode()) and f"\r2 items {command}ed".encode() in shown, shown
+        first = 2 if command == "export" else 1  # An export counts a whole page at once.
+        assert shown.startswith(f"{first} items {command}ed\033[K\r".encode()) and f"\r2 items {command}ed".encode() in shown, shown
     assert on_terminal("export", b"", True).count(b"items") == 1
 
 

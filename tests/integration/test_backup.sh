@@ -348,8 +348,10 @@ test_a_cluster_of_two_releases_is_backed_up_and_restored() {
 	node_stop c
 	production_start c
 	wait_until 60 has_copies c 2
-	expect_equal "counted by the new node" "$(item c count)" 9000
 	for node in a c; do
+		expect_equal "counted at $node" "$(item $node count)" 9000
+		expect_equal "listed at $node" "$(item $node keys | sort -u | wc -l)" 9000
+		expect_equal "listed at $node by the last release" "$(GODWITCTL=${OLD_GODWITD%/*}/godwitctl item $node keys | sort -u | wc -l)" 9000
 		expect_outcome 0 'is complete' item $node backup "$WORK/backup"
 		expect_numbered_items 9000 "$WORK/backup"
 		item a flush >"$WORK/output" 2>&1

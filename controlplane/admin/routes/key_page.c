@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* From slots to JSON. */
+/* From slots to packed keys. */
 #include "controlplane/admin/routes/key_page.h"
 
-#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
-#include "controlplane/util/json_bytes.h"
 #include "controlplane/util/key_pack.h"
 #include "dataplane/resp/resp_key.h"
 #include "storage/snapshot/snapshot_scan.h"
@@ -46,39 +45,28 @@ static bool is_undecided(const struct item *item, const struct key_query *query)
 	       memcmp(item_key(item), query->prefix, RESP_KEY_KEPT_SIZE) == 0;
 }
 
-static int add_key(json_t *keys, const struct item *item, uint64_t now_ms)
-{
-	uint64_t expires_at_ms = item_expires_at_ms(item);
-	json_t *key = json_object();
-	json_t *ttl = expires_at_ms == 0 ? json_null()
-					 : json_integer((json_int_t)(expires_at_ms - now_ms));
-	int result = json_bytes_set(key, "key", item_key(item), item->key_size);
-
-	result |= json_object_set_new(key, "size", json_integer(key_walk_value_size(item)));
-	result |= json_object_set_new(key, "ttl_ms", ttl);
-	return json_array_append_new(keys, key) | result;
-}
-
-/* Where the keys of a page go. Both are NULL when they are only counted. */
+/* Where the keys of a page go. */
 struct sink {
-	json_t *keys;
-	uint8_t *packed; /* KEY_PAGE_PACKED_SIZE_MAX bytes */
+	uint32_t count;
+	uint32_t count_max;
+	uint8_t *packed; /* KEY_PAGE_PACKED_SIZE_MAX bytes; NULL when the keys are only counted */
 	size_t packed_size;
 	/* The allocation begins here. If values are wanted, it has RECORDS_ROOM before 'packed'. */
 	uint8_t *records;
 	size_t records_size;
 };
 
-/* For another group, after 'count' keys. */
-static bool has_room(const struct sink *sink, int64_t count)
+/* For another group. */
+static bool has_room(const struct sink *sink)
 {
 	if (!sink->packed)
-		return !sink->keys || count + GROUP <= KEY_PAGE_KEYS_MAX;
-	return count + GROUP <= KEY_PACK_COUNT_MAX && sink->records_size < KEY_PAGE_RECORDS_SIZE &&
+		return true;
+	return sink->count + GROUP <= sink->count_max &&
+	       sink->records_size < KEY_PAGE_RECORDS_SIZE &&
 	       sink->packed_size + GROUP * KEY_PACK_ENTRY_SIZE_MAX <= KEY_PAGE_PACKED_SIZE_MAX;
 }
 
-static int add(struct sink *sink, const struct item *item, uint64_t now_ms)
+static void add(struct sink *sink, const struct item *item)
 {
 	const struct key_entry entry = { .version = item->version,
 					 .expires_at_ms = item_expires_at_ms(item),
@@ -86,12 +74,8 @@ static int add(struct sink *sink, const struct item *item, uint64_t now_ms)
 					 .key_size = item->key_size,
 					 .key = item_key(item) };
 
-	if (sink->keys)
-		return add_key(sink->keys, item, now_ms);
-	assert(sink->packed);
 	sink->packed_size =
 		(size_t)(key_pack_write(sink->packed + sink->packed_size, &entry) - sink->packed);
-	return 0;
 }
 
 /* Returns whether the item is a record of the page. Large values would keep the control thread too
@@ -103,14 +87,12 @@ static bool is_sent_whole(const struct item *item, const struct key_query *query
 	       !(item_xmeta(item).marks & (XMETA_STALE | XMETA_VACANT));
 }
 
-/* Walks until the page is full. Negative: out of memory. */
-static int64_t fill(struct key_walk *walk, struct key_query *query, struct sink *sink)
+/* Walks until the page is full, or the walk is over. */
+static void fill(struct key_walk *walk, struct key_query *query, struct sink *sink)
 {
 	const struct item *items[GROUP];
-	int64_t found = 0;
-	int result = 0;
 
-	while (!key_walk_is_over(walk) && result == 0 && has_room(sink, found)) {
+	while (!key_walk_is_over(walk) && has_room(sink)) {
 		uint32_t count = key_walk_next(walk, items, GROUP);
 
 		for (uint32_t i = 0; i < count; i++) {
@@ -118,25 +100,52 @@ static int64_t fill(struct key_walk *walk, struct key_query *query, struct sink 
 				query->is_undecided |= is_undecided(items[i], query);
 				continue;
 			}
-			found++;
+			sink->count++;
 			if (sink->records && is_sent_whole(items[i], query))
 				sink->records_size += snapshot_scan_write_small(
 					sink->records + sink->records_size, items[i]);
-			else if (!query->is_count)
-				result |= add(sink, items[i], walk->now_ms);
+			else if (sink->packed)
+				add(sink, items[i]);
 		}
 	}
-	return result == 0 ? found : -1;
+}
+
+/* Each partition counts as one group of slots at least, which limits the number of empty ones. */
+static void walk_partitions(const struct key_source *source, struct key_query *query,
+			    struct sink *sink)
+{
+	uint32_t slots_left = KEY_PAGE_SLOTS_MAX, epoch;
+	const struct partition *partition;
+
+	reader_online(source->reader);
+	while (slots_left > 0 && has_room(sink) &&
+	       (partition = source->find(source->context, query, &epoch))) {
+		struct key_walk walk;
+
+		key_walk_open(&walk, partition, epoch, &query->cursor, slots_left, source->now_ms);
+		const uint32_t first_slot = walk.scan.next;
+
+		fill(&walk, query, sink);
+		key_walk_close(&walk, &query->cursor);
+		slots_left -= MIN(slots_left, MAX(walk.scan.next - first_slot, GROUP));
+	}
+	reader_offline(source->reader);
 }
 
 /* All items of a partition are counted already. */
-static json_t *count_whole(const struct partition *partition, struct key_cursor *cursor)
+static json_t *count_whole(const struct key_source *source, struct key_query *query)
 {
-	struct partition_stats stats;
+	const struct partition *partition;
+	json_int_t count = 0;
 
-	partition_stats(partition, &stats);
-	*cursor = (struct key_cursor){ .partition = cursor->partition + 1 };
-	return json_pack("{sI}", "count", (json_int_t)stats.client_items);
+	while ((partition = source->find(source->context, query, &(uint32_t){}))) {
+		struct partition_stats stats;
+
+		partition_stats(partition, &stats);
+		count += (json_int_t)stats.client_items;
+		query->cursor = (struct key_cursor){ .partition = query->cursor.partition + 1 };
+	}
+	return json_pack("{sI}", "count", count);
 }
 
 static void allocate_packed(struct sink *sink, const struct key_query *query)
@@ -157,34 +166,20 @@ static json_t *pack_page(const struct sink *sink, uint64_t now_ms)
 			 (json_int_t)now_ms);
 }
 
-json_t *key_page_make(const struct partition *partition, struct reader *reader, uint32_t epoch,
-		      uint64_t now_ms, struct key_query *query)
+json_t *key_page_make(const struct key_source *source, struct key_query *query)
 {
-	struct key_walk walk;
-	struct sink sink = { 0 };
-	json_t *page = NULL;
-	int64_t found;
+	struct sink sink = { .count_max = query->is_packed ? KEY_PACK_COUNT_MAX : KEY_PAGE_KEYS_MAX };
+	json_t *page;
 
 	if (query->is_count && query->prefix_size == 0)
-		return count_whole(partition, &query->cursor);
-	if (!query->is_count && query->is_packed)
+		return count_whole(source, query);
+	if (!query->is_count)
 		allocate_packed(&sink, query);
-	else if (!query->is_count)
-		sink.keys = json_array();
-	if (!query->is_count && !sink.keys && !sink.packed)
+	if (!query->is_count && !sink.packed)
 		return NULL;
-	reader_online(reader);
-	key_walk_open(&walk, partition, epoch, &query->cursor, KEY_PAGE_SLOTS_MAX, now_ms);
-	found = fill(&walk, query, &sink);
-	key_walk_close(&walk, &query->cursor);
-	reader_offline(reader);
-	if (query->is_count)
-		page = json_pack("{sI}", "count", (json_int_t)found);
-	else if (sink.packed)
-		page = pack_page(&sink, now_ms);
-	else if (found >= 0)
-		page = json_pack("{sO}", "keys", sink.keys);
-	json_decref(sink.keys);
+	walk_partitions(source, query, &sink);
+	page = query->is_count ? json_pack("{sI}", "count", (json_int_t)sink.count)
+			       : pack_page(&sink, source->now_ms);
 	free(sink.records);
 	return page;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A list of keys, page by page: each page is a short walk over the slots of one partition. */
+/* A list of keys, page by page: each page is a short walk over the slots of one partition, or of several small ones. */
 #ifndef CONTROLPLANE_ADMIN_KEY_PAGE_H
 #define CONTROLPLANE_ADMIN_KEY_PAGE_H
 
@@ -29,7 +29,7 @@ struct key_query {
 	const char *prefix; /* of the keys that are wanted; any bytes */
 	size_t prefix_size;
 	bool is_count;  /* tell how many there are, not which */
-	bool is_packed; /* tell them as key_pack.h has it */
+	bool is_packed; /* The asker takes them as key_pack.h has it, and so more of them. */
 	/* A packed page has whole records for the items that are not stored in parts. */
 	bool has_values;
 	/* key_page_make() sets this if a long Redis key may begin with the prefix, but is stored without
@@ -38,14 +38,24 @@ struct key_query {
 	bool is_undecided;
 };
 
-/* A page of the partition that the cursor names, which this node owns at 'epoch': {"keys": [...]}, {"count": N} or
+struct key_source {
+	/* Returns the cursor's partition and its epoch if this node may list it, or else NULL. */
+	const struct partition *(*find)(const void *context, const struct key_query *query,
+					uint32_t *epoch);
+	const void *context;
+	struct reader *reader;
+	/* This is the item clock's time. */
+	uint64_t now_ms;
+};
+
+/* A page that begins in the partition that the cursor names, and goes on into the following ones while it has room
+ * and the source finds them: {"count": N} or
  * {"packed": BYTES, "records_size": N, "now_ms": N}, whose string is no text and cannot be dumped. Moves the cursor, to the next partition at the end of this one. A key that is there all the
- * time is in exactly one page, unless its partition moves to another node meanwhile: then it may be in two. 'now_ms' is the item clock's
- * time. NULL: out of memory.
+ * time is in exactly one page, unless its partition moves to another node meanwhile: then it may be in two.
+ * NULL: out of memory.
  *
  * Thread safety: any registered reader, which is offline before and after.
  */
-json_t *key_page_make(const struct partition *partition, struct reader *reader, uint32_t epoch,
-		      uint64_t now_ms, struct key_query *query);
+json_t *key_page_make(const struct key_source *source, struct key_query *query);
 
 #endif

@@ -7,6 +7,7 @@
 #include <sys/queue.h>
 
 #include "controlplane/admin/admin_gather.h"
+#include "controlplane/admin/routes/key_json.h"
 #include "controlplane/admin/routes/key_page.h"
 #include "controlplane/admin/routes/migration_routes_parts.h"
 #include "controlplane/admin/number_json.h"
@@ -43,23 +44,48 @@ static bool is_served_here(const struct migration_routes *routes, uint32_t parti
 	       cluster_service_of(routes->cluster, partition) == CLUSTER_SERVED;
 }
 
+static bool may_send_values(const struct migration_routes *routes, uint32_t partition)
+{
+	return dataplane_has_stream_leases(routes->dataplane, partition,
+					   world_now_ms(routes->world));
+}
+
+static const struct partition *find_partition(const void *context, const struct key_query *query,
+					      uint32_t *epoch)
+{
+	const struct migration_routes *routes = context;
+	const uint32_t partition = query->cursor.partition;
+
+	if (partition >= routes_owners(routes)->partition_count ||
+	    !is_served_here(routes, partition) ||
+	    (query->has_values && !may_send_values(routes, partition)))
+		return NULL;
+	*epoch = cluster_table_epoch(routes_owners(routes), partition);
+	return dataplane_partition(routes->dataplane, partition);
+}
+
+static json_t *make_page(const struct migration_routes *routes, struct key_query *query)
+{
+	const struct key_source source = {
+		.find = find_partition,
+		.context = routes,
+		.reader = routes->reader,
+		.now_ms = item_clock_now_ms(cluster_clock(routes->cluster)),
+	};
+
+	query->has_values = query->has_values && !query->is_count &&
+			    may_send_values(routes, query->cursor.partition);
+	return key_page_make(&source, query);
+}
+
 /* The page, if this node serves the partition; else an empty one, after which the same is to be asked again. */
 static void answer(const struct migration_routes *routes, struct key_query *query,
 		   struct admin_reply *reply)
 {
 	const struct cluster_table *owners = routes_owners(routes);
-	uint32_t partition = query->cursor.partition;
 
-	query->has_values =
-		query->has_values && dataplane_has_stream_leases(routes->dataplane, partition,
-								 world_now_ms(routes->world));
-	if (!is_served_here(routes, partition))
-		reply->json = empty_page(query);
-	else
-		reply->json =
-			key_page_make(dataplane_partition(routes->dataplane, partition),
-				      routes->reader, cluster_table_epoch(owners, partition),
-				      item_clock_now_ms(cluster_clock(routes->cluster)), query);
+	reply->json = is_served_here(routes, query->cursor.partition) ? make_page(routes, query)
+								      : empty_page(query);
 	if (query->is_undecided) {
 		admin_reply_error(reply, 400,
 				  "the prefix cannot be decided for a long Redis key, whose end is "
@@ -114,7 +140,7 @@ static const json_t *find_count(const json_t *answers, uint32_t partition)
 }
 
 /* The page ends before the first partition that no member has counted, for example because it is
- * moving. The further pages then cover one partition each, and wait or fail as a list does.
+ * moving. The further pages come from the owners, and wait or fail as those of a list do.
  */
 static void add_counts_up(void *context, json_t *answers, struct admin_reply *reply)
 {
@@ -166,6 +192,32 @@ static void append_packed(struct admin_reply *reply)
 	json_decref(packed);
 }
 
+/* Replaces a page with packed keys by its text. Other replies stay as they are. */
+static void spell_out(struct admin_reply *reply)
+{
+	size_t size;
+	char *text;
+
+	if (!json_object_get(reply->json, "now_ms"))
+		return;
+	text = key_json_print(reply->json, &size);
+	json_decref(reply->json);
+	reply->json = NULL;
+	if (text && admin_reply_add_bytes(reply, text, size))
+		reply->content_type = "application/json";
+	free(text);
+}
+
+static void take_relayed_keys(void *context, int status, const json_t *body)
+{
+	struct admin_reply *reply = context;
+
+	reply->status = status;
+	reply->json = json_incref((json_t *)(uintptr_t)body);
+	spell_out(reply);
+	admin_reply_finish(reply);
+}
+
 static bool read_parameter(const struct evkeyval *parameter, struct key_query *query)
 {
 	if (strcmp(parameter->key, "prefix") == 0) {
@@ -213,12 +265,16 @@ static void relay_query(const struct migration_routes *routes, const struct node
 	json_t *body;
 
 	key_cursor_write(&query->cursor, after);
-	body = json_pack("{ss sb sb}", "after", after, "count", query->is_count, "packed",
-			 query->is_packed);
-	if (json_bytes_set(body, "prefix", query->prefix, query->prefix_size) == 0)
-		routes_relay(routes, owner, ADMIN_GET, PATH_KEYS, body, reply);
-	else
+	body = json_pack("{ss sb sb}", "after", after, "count", query->is_count, "packed", true);
+	if (json_bytes_set(body, "prefix", query->prefix, query->prefix_size) != 0) {
 		admin_reply_error(reply, 500, "out of memory");
+	} else if (query->is_packed) {
+		routes_relay(routes, owner, ADMIN_GET, PATH_KEYS, body, reply);
+	} else {
+		reply->is_deferred = true;
+		admin_relay_ask(routes->relay, owner, ADMIN_GET, PATH_KEYS, body, take_relayed_keys,
+				reply);
+	}
 	json_decref(body);
 }
 
@@ -252,7 +308,10 @@ static void find_page(struct migration_routes *routes, struct key_query *query,
 			json_object_set_new(
 				reply->json, "cluster_id",
 				hex_json(gossip_cluster_id(cluster_gossip(routes->cluster))));
-		append_packed(reply);
+		if (query->is_packed)
+			append_packed(reply);
+		else
+			spell_out(reply);
 		return;
 	}
 	if (member_is_present(owner) && routes->relay)
@@ -300,6 +359,20 @@ static void encode_packed(struct admin_reply *reply)
 	json_decref(packed);
 }
 
+/* A member of release 0.7.0 passes the answer on as it is, and so asks for the client's form. */
+static void unpack(struct admin_reply *reply)
+{
+	size_t size;
+	char *text;
+
+	if (!json_object_get(reply->json, "packed"))
+		return;
+	text = key_json_print(reply->json, &size);
+	json_decref(reply->json);
+	reply->json = text ? json_loadb(text, size, 0, NULL) : NULL;
+	free(text);
+}
+
 void routes_keys_here(void *context, const struct admin_request *request, struct admin_reply *reply)
 {
 	const struct migration_routes *routes = context;
@@ -317,6 +390,9 @@ void routes_keys_here(void *context, const struct admin_request *request, struct
 	else
 		admin_reply_error(reply, 400,
 				  "expected {\"after\": \"NEXT\", \"prefix\": \"...\"}");
-	encode_packed(reply);
+	if (query.is_packed)
+		encode_packed(reply);
+	else
+		unpack(reply);
 	free(prefix);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Pages of a partition's keys, while nothing changes and while everything does. */
+#include "controlplane/admin/routes/key_json.h"
 #include "controlplane/admin/routes/key_page.h"
 #include "controlplane/util/json_bytes.h"
 #include "controlplane/util/key_pack.h"
@@ -31,12 +32,35 @@ static uint64_t key_number(const json_t *key)
 	return number;
 }
 
+/* The node may list the partitions from PARTITION up to this one. */
+static uint32_t last_partition;
+
+static const struct partition *find(const void *context, const struct key_query *query,
+				    uint32_t *epoch)
+{
+	*epoch = *(const uint32_t *)context;
+	return query->cursor.partition <= last_partition
+		       ? unit_dataplane_partition(&dataplane, query->cursor.partition)
+		       : NULL;
+}
+
+/* Returns the page in the form that the query asks for. */
 static json_t *next_page(struct key_query *query, uint32_t epoch)
 {
-	json_t *page = key_page_make(unit_dataplane_partition(&dataplane, PARTITION),
-				     &dataplane.reader, epoch, NOW_MS, query);
+	const struct key_source source = { find, &epoch, &dataplane.reader, NOW_MS };
+	json_t *page = key_page_make(&source, query);
+	size_t size;
+	char *text;
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(page);
+	if (query->is_packed || query->is_count)
+		return page;
+	json_object_set_new(page, "next", json_null());
+	text = key_json_print(page, &size);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(text);
+	json_decref(page);
+	page = json_loadb(text, size, 0, NULL);
+	free(text);
 	return page;
 }
 
@@ -65,6 +89,7 @@ static void begin(void)
 
 	unit_dataplane_create(&dataplane, &options);
 	memset(seen, 0, sizeof(seen));
+	last_partition = PARTITION;
 }
 
 static void each_key_is_in_one_page_while_others_come_and_go(void)
@@ -124,6 +149,24 @@ static void packed_pages_have_each_key_once_with_its_expiry(void)
 		json_decref(page);
 	}
 	CU_ASSERT_EQUAL(right, KEY_COUNT);
+	unit_dataplane_destroy(&dataplane);
+}
+
+static void a_page_goes_on_into_the_partitions_that_the_node_may_list(void)
+{
+	struct key_query query = { .cursor = { .partition = PARTITION - 2 }, .prefix = "" };
+	json_t *page;
+
+	begin();
+	last_partition = PARTITION + 1;
+	for (uint32_t p = PARTITION - 1; p <= PARTITION + 2; p++)
+		CU_ASSERT_FATAL(unit_dataplane_put(&dataplane, p, p, 0, 8, 0));
+	page = next_page(&query, EPOCH);
+	note(page);
+	CU_ASSERT_EQUAL(json_array_size(json_object_get(page, "keys")), 3);
+	CU_ASSERT(seen[PARTITION - 1] && seen[PARTITION] && seen[PARTITION + 1]);
+	CU_ASSERT_EQUAL(query.cursor.partition, PARTITION + 2);
+	json_decref(page);
 	unit_dataplane_destroy(&dataplane);
 }
 
@@ -229,6 +272,7 @@ int main(void)
 		UNIT_TEST(expired_items_are_left_out_and_others_tell_their_time),
 		UNIT_TEST(a_walk_begins_anew_at_another_epoch_and_stays_within_the_slots_there_are),
 		UNIT_TEST(a_cursor_is_four_numbers),
+		UNIT_TEST(a_page_goes_on_into_the_partitions_that_the_node_may_list),
 		UNIT_TEST(packed_pages_have_each_key_once_with_its_expiry),
 		{ NULL, NULL },
 	};
