@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <jansson.h>
+#include <sodium.h>
 #include <stdlib.h>
 
 #include "controlplane/util/printable.h"
@@ -77,8 +78,7 @@ static json_t *hex_of(const void *bytes, size_t size)
 
 	if (!text)
 		return NULL;
-	for (size_t i = 0; i < size; i++)
-		sprintf(text + 2 * i, "%02x", ((const unsigned char *)bytes)[i]);
+	sodium_bin2hex(text, 2 * size + 1, bytes, size);
 	string = json_stringn(text, 2 * size);
 	free(text);
 	return string;

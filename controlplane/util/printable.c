@@ -87,35 +87,42 @@ static bool is_plain(const unsigned char *at, size_t size, const char *kept)
 	return size > 0 && (!is_control(at) || (*at && *at < 0x80 && strchr(kept, *at)));
 }
 
-bool printable_is_text(const void *bytes, size_t size, const char *kept)
+/* Returns how many of the bytes, from the first on, are printed as they are. */
+static size_t plain_size(const unsigned char *bytes, size_t size, const char *kept)
 {
-	const unsigned char *at = bytes, *end = at + size;
+	size_t at = 0;
 
-	while (at < end) {
-		size_t taken = character_size(at, (size_t)(end - at));
+	while (at < size) {
+		if (bytes[at] >= ' ' && bytes[at] <= '~') {
+			at++;
+			continue;
+		}
+		const size_t taken = character_size(bytes + at, size - at);
 
-		if (!is_plain(at, taken, kept))
-			return false;
+		if (!is_plain(bytes + at, taken, kept))
+			break;
 		at += taken;
 	}
-	return true;
+	return at;
 }
 
+bool printable_is_text(const void *bytes, size_t size, const char *kept)
+{
+	return plain_size(bytes, size, kept) == size;
+}
+
+/* The second byte of a C1 control is no character by itself, so it is escaped in its turn. */
 void printable_write(const void *bytes, size_t size, const char *kept, FILE *out)
 {
 	const unsigned char *at = bytes, *end = at + size;
 
 	while (at < end) {
-		size_t taken = character_size(at, (size_t)(end - at));
-		bool is_kept = is_plain(at, taken, kept);
+		const size_t plain = plain_size(at, (size_t)(end - at), kept);
 
-		taken = taken ? taken : 1;
-		if (is_kept)
-			fwrite(at, 1, taken, out);
-		else
-			for (size_t i = 0; i < taken; i++)
-				fprintf(out, "\\x%02x", at[i]);
-		at += taken;
+		fwrite(at, 1, plain, out);
+		at += plain;
+		if (at < end)
+			fprintf(out, "\\x%02x", *at++);
 	}
 }
 
