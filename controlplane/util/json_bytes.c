@@ -2,7 +2,8 @@
 /* Names and encodings. */
 #include "controlplane/util/json_bytes.h"
 
-#include <sodium.h>
+#include <limits.h>
+#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,14 +17,13 @@ static void encoded_name(const char *name, char text[NAME_SIZE_MAX])
 
 static json_t *encode(const void *bytes, size_t size)
 {
-	size_t text_size = sodium_base64_encoded_len(size, sodium_base64_VARIANT_ORIGINAL);
-	char *text = malloc(text_size);
+	uint8_t *text = size < INT_MAX / 2 ? malloc((size + 2) / 3 * 4 + 1) : NULL;
 	json_t *string;
 
 	if (!text)
 		return NULL;
-	sodium_bin2base64(text, text_size, bytes, size, sodium_base64_VARIANT_ORIGINAL);
-	string = json_string(text);
+	string = json_stringn_nocheck((const char *)text,
+				      (size_t)EVP_EncodeBlock(text, bytes, (int)size));
 	free(text);
 	return string;
 }
@@ -47,14 +47,18 @@ int json_bytes_set(json_t *object, const char *name, const void *bytes, size_t s
 
 static void *decode(const char *text, size_t text_size, size_t *size)
 {
-	size_t size_max = text_size / 4 * 3 + 3;
-	uint8_t *bytes = malloc(size_max);
+	uint8_t *bytes = text_size < INT_MAX ? malloc(text_size / 4 * 3 + 3) : NULL;
+	const int count = bytes ? EVP_DecodeBlock(bytes, (const uint8_t *)text, (int)text_size) : -1;
+	/* OpenSSL skips blanks at both ends, and takes each '=' for a digit, wherever it stands. */
+	const size_t padding = text_size - strcspn(text, "=");
 
-	if (bytes && sodium_base642bin(bytes, size_max, text, text_size, NULL, size, NULL,
-				       sodium_base64_VARIANT_ORIGINAL) == 0)
-		return bytes;
-	free(bytes);
-	return NULL;
+	if (count < 0 || (size_t)count * 4 != text_size * 3 || padding > 2 ||
+	    (padding > 0 && text[text_size - 1] != '=')) {
+		free(bytes);
+		return NULL;
+	}
+	*size = (size_t)count - padding;
+	return bytes;
 }
 
 void *json_bytes_get(const json_t *object, const char *name, size_t *size)
