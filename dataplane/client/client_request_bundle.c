@@ -82,9 +82,9 @@ static void begin_segment(struct bundle *bundle)
 	assert(bundle->count < UDP_SERIES_PACKETS_MAX &&
 	       (bundle->count + 1) * bundle->segment_size <= sizeof(bundle->bytes));
 	memset(bundle->at, 0, (size_t)(bundle->end - bundle->at));
-	bundle->segments[bundle->count++] = (struct client_datagram){
-		bundle->address, segment, .size = bundle->segment_size, .may_join = true
-	};
+	bundle->segments[bundle->count++] =
+		(struct client_datagram){ bundle->address, segment, .size = bundle->segment_size,
+					  .may_join = true };
 	bundle->at = wire_segment_begin(segment, 0);
 	bundle->end = segment + bundle->segment_size;
 }

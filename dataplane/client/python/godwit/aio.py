@@ -213,8 +213,9 @@ class AsyncClient:
         if self._handle.pointer is None or self._loop is None:
             return
         try:
-            self._pending.collect()
-            self._set_timer(self._loop)
+            # When a lone call has ended, its timer is soon enough for whatever an idle handle has to do.
+            if not (self._pending.collect() and self._pending.follows_lone_call() and self._timer_at > -math.inf):
+                self._set_timer(self._loop)
         except BaseException:  # A signal handler has raised. The other calls go on if the program does.
             self._process_soon(self._loop)
             raise

@@ -143,7 +143,7 @@ class Handle:
 
     def run(self, operation: Operation[T]) -> T:
         """Executes one operation, and waits for its result."""
-        LIBRARY.godwit_execute(self.pointer, ctypes.byref(operation.native), 1, ctypes.byref(self.result))
+        LIBRARY.godwit_execute(self.pointer, ctypes.addressof(operation.native), 1, ctypes.addressof(self.result))
         return self.outcome(operation, self.result)
 
     def outcome(self, operation: Operation[T], result: native.Result) -> T:

@@ -114,7 +114,8 @@ class Result(ctypes.Structure):
     """struct godwit_result"""
     _fields_ = [
         ("status", ctypes.c_int),
-        ("value", ctypes.c_void_p),
+        # A slice of this copies the bytes several times faster than ctypes.string_at() does.
+        ("value", ctypes.POINTER(ctypes.c_char)),
         ("value_size", ctypes.c_size_t),
         ("version", ctypes.c_uint64),
         ("number", ctypes.c_int64),
@@ -123,7 +124,7 @@ class Result(ctypes.Structure):
 
 
 # The same for struct.iter_unpack(), which reads many results twice as fast as ctypes does.
-RESULT = struct.Struct("".join(getattr(kind, "_type_") for _, kind in Result._fields_))
+RESULT = struct.Struct("".join("P" if name == "value" else getattr(kind, "_type_") for name, kind in Result._fields_))
 
 
 class Completion(ctypes.Structure):

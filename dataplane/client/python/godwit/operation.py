@@ -142,7 +142,7 @@ class Operation(Generic[T]):
             self.native.delta = checked("flags", flags, *FLAGS)
         if ttl is not None:
             _check_ttl(ttl, native.TTL_SECONDS_MAX)
-            native.LIBRARY.godwit_operation_set_ttl(ctypes.byref(self.native), math.ceil(ttl * 1000))
+            native.LIBRARY.godwit_operation_set_ttl(ctypes.addressof(self.native), math.ceil(ttl * 1000))
 
     def outcome(self, result: native.Result) -> T:
         """What the caller gets for a result of the library, or an error. Copies the value."""
@@ -161,15 +161,16 @@ class Operation(Generic[T]):
 # ---- what is read from a result ----
 
 def _value(result: native.Result) -> bytes:
-    return ctypes.string_at(result.value, result.value_size)
+    value: bytes = result.value[:result.value_size]
+    return value
 
 
 def _item(result: native.Result) -> Item:
-    return Item(ctypes.string_at(result.value, result.value_size), result.version)
+    return Item(_value(result), result.version)
 
 
 def _item_with_flags(result: native.Result) -> Item:
-    return Item(ctypes.string_at(result.value, result.value_size), result.version, result.number)
+    return Item(_value(result), result.version, result.number)
 
 
 def _version(result: native.Result) -> int:

@@ -6,7 +6,7 @@ A signal handler can raise between any two lines here. So each step may be repea
 import ctypes
 import itertools
 from asyncio import Future
-from typing import Any, Callable, Optional
+from typing import Any, Callable
 
 from godwit import native, operation
 from godwit.batch import spans_of
@@ -74,6 +74,7 @@ class Pending:
         self._was_alone = False
         self._refusal = ctypes.c_int()
         self._completions = (native.Completion * COMPLETIONS_MAX)()
+        self._first = self._completions[0]
         self._bytes = memoryview(self._completions).cast("B")
         # The array may have results that no call has got, because an exception came between.
         self._has_unread = False
@@ -88,7 +89,7 @@ class Pending:
         tag = next(self._numbers) << INDEX_BITS
         self._was_alone = not self._singles and not self._works
         self._singles[tag] = future, wanted
-        if not LIBRARY.godwit_enqueue(self._handle.pointer, ctypes.byref(wanted.native), 1, tag, ctypes.byref(self._refusal)):
+        if not LIBRARY.godwit_enqueue(self._handle.pointer, ctypes.addressof(wanted.native), 1, tag, ctypes.addressof(self._refusal)):
             del self._singles[tag]
             raise error_of(self._refusal.value, wanted.name(), key=wanted.key)
 
@@ -104,8 +105,10 @@ class Pending:
         if self._has_unread:
             self._deliver(COMPLETIONS_MAX)
         self._has_unread = True
-        count: int = LIBRARY.godwit_collect(self._handle.pointer, self._completions, COMPLETIONS_MAX)
-        if count:
+        count: int = LIBRARY.godwit_collect(self._handle.pointer, ctypes.addressof(self._completions), COMPLETIONS_MAX)
+        if count == 1 and not self._works:
+            self._end_single(self._first.tag, self._first.result)
+        elif count:
             self._deliver(count)
         self._has_unread = False
         return count
@@ -123,7 +126,7 @@ class Pending:
         for place, (tag, status, value, size) in enumerate(native.COMPLETION.iter_unpack(results)):
             work, index = find(tag >> INDEX_BITS), tag & INDEX_MASK
             if work is None:
-                self._end_single(tag, place)
+                self._end_single(tag, self._completions[place].result)
                 continue
             outcomes = work.outcomes
             if index in outcomes:
@@ -140,14 +143,14 @@ class Pending:
             if len(outcomes) >= work.submitted:
                 self._go_on(tag >> INDEX_BITS, work)
 
-    def _end_single(self, tag: int, place: int) -> None:
-        """Ends the call of one operation with the result at 'place' in the array, unless it has ended before."""
+    def _end_single(self, tag: int, result: native.Result) -> None:
+        """Ends the call of one operation, unless it has ended before."""
         if tag not in self._singles:
             return
         future, wanted = self._singles[tag]
         if is_awaited(future):
             try:
-                outcome = self._handle.outcome(wanted, self._completions[place].result)
+                outcome = self._handle.outcome(wanted, result)
             except Exception as error:
                 future.set_exception(error)
             else:

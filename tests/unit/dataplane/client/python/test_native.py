@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
 """godwit/native.py says what godwit.h says: a C program prints sizes, offsets and numbers, and they are compared."""
+import ctypes
 import os
 import pathlib
 import subprocess
@@ -19,7 +20,7 @@ STRUCTS = {"godwit_options": native.Options, "godwit_operation": native.Operatio
 def expressions():
     """What C computes, and what the package has for it."""
     for name, kind in STRUCTS.items():
-        yield f"sizeof(struct {name})", native.ctypes.sizeof(kind)
+        yield f"sizeof(struct {name})", ctypes.sizeof(kind)
         for field, _ in kind._fields_:
             yield f"offsetof(struct {name}, {field})", getattr(kind, field).offset
             yield f"sizeof(((struct {name} *)0)->{field})", getattr(kind, field).size
@@ -48,8 +49,9 @@ class Native(unittest.TestCase):
         self.assertEqual(dict(zip(expected, computed_by_c(expected))), expected)
 
     def test_results_are_unpacked_as_the_struct_is(self):
-        self.assertEqual(native.RESULT.size, native.ctypes.sizeof(native.Result))
-        result = native.Result(status=3, value=1 << 40, value_size=5, version=2**64 - 1, number=-7, ttl_ms=2**63)
+        self.assertEqual(native.RESULT.size, ctypes.sizeof(native.Result))
+        value = ctypes.cast(1 << 40, ctypes.POINTER(ctypes.c_char))
+        result = native.Result(status=3, value=value, value_size=5, version=2**64 - 1, number=-7, ttl_ms=2**63)
         self.assertEqual(native.RESULT.unpack(result), (3, 1 << 40, 5, 2**64 - 1, -7, 2**63))
         self.assertEqual(native.COMPLETION.unpack(native.Completion(2**63, result)), (2**63, 3, 1 << 40, 5))
 

@@ -17,7 +17,7 @@ def result(status=Status.OK, value=None, **fields):
     made = native.Result(status=status, **fields)
     if value is not None:
         made.buffer = ctypes.create_string_buffer(value, len(value) or 1)
-        made.value, made.value_size = ctypes.addressof(made.buffer), len(value)
+        made.value, made.value_size = made.buffer, len(value)
     return made
 
 
