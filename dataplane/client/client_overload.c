@@ -8,6 +8,13 @@
 #define DELAY_SHARE 16u
 /* Callers with less patience count as if they had this much. Ordinary jitter would otherwise look like a queue, and lower the limit for all callers. */
 #define PATIENCE_US_MIN 16000u
+/* A delay within so many deviations of the round trip is the path's jitter, and no queue. A queue also
+ * varies, so that holds only up to a fixed time and a share of the callers' patience, and the limit
+ * does not grow meanwhile.
+ */
+#define JITTER_DEVIATIONS 8u
+#define JITTER_US_MAX 30000u
+#define JITTER_SHARE 4u
 /* In each round, the base of a delayed single request rises by the delay divided by this. */
 #define BASE_SHARE 16u
 /* With a limit of 1, an operation needs time for this many further delays. */
@@ -45,19 +52,31 @@ static uint64_t expected_us_of(const struct client_overload *overload,
 	return usual_us + (usual_us - trip->shortest_us) * (CROWD_DELAYS / overload->limit);
 }
 
+static uint64_t patience_us_of(const struct client_overload *overload,
+			       const struct client_sample *sample)
+{
+	return MAX(overload->timeout_us - sample->early_us,
+		   MIN(overload->timeout_us, PATIENCE_US_MIN));
+}
+
 static uint64_t delay_us_max_of(const struct client_overload *overload,
 				const struct client_sample *sample)
 {
-	const uint64_t patience_us = MAX(overload->timeout_us - sample->early_us,
-					 MIN(overload->timeout_us, PATIENCE_US_MIN));
+	return patience_us_of(overload, sample) / DELAY_SHARE << sample->has_write;
+}
 
-	return patience_us / DELAY_SHARE << sample->has_write;
+static uint64_t jitter_us_of(const struct client_overload *overload,
+			     const struct client_sample *sample)
+{
+	return MIN(MIN(JITTER_DEVIATIONS * sample->deviation_us, JITTER_US_MAX),
+		   patience_us_of(overload, sample) / JITTER_SHARE);
 }
 
 static void adjust_limit(struct client_overload *overload, struct client_round_trip *trip,
 			 const struct client_sample *reply)
 {
 	const uint64_t delay_us_max = delay_us_max_of(overload, reply);
+	const uint64_t queue_us_min = MAX(delay_us_max, jitter_us_of(overload, reply));
 	const uint64_t due_us = reply->first_sent_us + trip->base_us;
 	const uint64_t delay_us = MAX(reply->missing_us, due_us) - due_us;
 
@@ -67,7 +86,7 @@ static void adjust_limit(struct client_overload *overload, struct client_round_t
 			overload->limit++;
 		return;
 	}
-	if (delay_us > delay_us_max && trip->duration.usual_us > trip->base_us + delay_us_max) {
+	if (delay_us > queue_us_min && trip->duration.usual_us > trip->base_us + queue_us_min) {
 		halve(overload, reply->outstanding);
 		/* Reads end their rounds sooner, and would undo this before writes show its effect. */
 		if (reply->has_write)

@@ -135,6 +135,8 @@ struct client_sample {
 	uint64_t now_us;
 	/* The request's callers give up this long before the time-out. */
 	uint32_t early_us;
+	/* The session's round trips differ from their average by so much. */
+	uint64_t deviation_us;
 };
 
 /* Adjusts the limit to a new sample. Only client_overload_on_served() calls it. */

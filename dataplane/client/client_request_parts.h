@@ -36,6 +36,7 @@ static inline struct client_sample sample_of(const struct godwit *client,
 				       .outstanding = request->session->outstanding,
 				       .first_sent_us = request->first_sent_us,
 				       .early_us = request->early_us,
+				       .deviation_us = request->session->pace.deviation_us,
 				       .missing_us = client->drained_us,
 				       .now_us = client->now_us };
 }

@@ -14,7 +14,7 @@
  */
 struct scene {
 	struct fake_server *fake;
-	uint64_t service_us, path_us, busy_until_us;
+	uint64_t service_us, path_us, jitter_us, busy_until_us;
 	/* The node answers RETRY before this time. */
 	uint64_t refuses_until_us;
 	uint32_t value_size;
@@ -454,7 +454,7 @@ static void writes_that_wait_for_a_distant_replica_keep_the_limit(void)
 
 	client_overload_init(&overload, SECOND, 64);
 	client_overload_on_served(
-		&overload, &(struct client_sample){ false, 1, now_us - MS, now_us, now_us, 0 });
+		&overload, &(struct client_sample){ false, 1, now_us - MS, now_us, now_us, 0, 0 });
 	for (uint32_t i = 0; i < 10; i++) {
 		struct client_sample write = { true, 64, .first_sent_us = now_us };
 
@@ -479,6 +479,54 @@ static void the_jitter_of_impatient_callers_keeps_the_limit(void)
 		client_overload_on_served(&overload, &read);
 	}
 	CU_ASSERT_EQUAL(overload.limit, 64);
+}
+
+static bool serve_with_jitter(struct fake_server *fake, struct fake_port *port,
+			      const struct wire_header *header, const uint8_t *bytes, size_t size)
+{
+	fake->round_trip_us =
+		(uint32_t)(scene.path_us + unit_random(&fake->random) % scene.jitter_us +
+			   unit_random(&fake->random) % scene.jitter_us);
+	fake_server_execute(fake, port, header, bytes, size);
+	return true;
+}
+
+/* Submits 4,000 operations, and cancels each after 'patience_ms'. Returns how many have failed. */
+static uint32_t count_failures(enum godwit_opcode opcode, uint32_t patience_ms, uint64_t gap_us)
+{
+	const uint64_t waiting_max = patience_ms * MS / gap_us;
+	const struct godwit_operation operation = operation_of(opcode);
+	struct godwit_completion done;
+	uint32_t failures = 0;
+
+	scene.fake->intercept = serve_with_jitter;
+	godwit_set_patience(scene.fake->client, patience_ms);
+	for (uint64_t tag = waiting_max; tag < waiting_max + 4000; tag++) {
+		const uint64_t oldest = tag - waiting_max;
+
+		CU_ASSERT_EQUAL_FATAL(godwit_enqueue(scene.fake->client, &operation, 1, tag, NULL),
+				      1);
+		godwit_cancel_tags(scene.fake->client, &oldest, 1);
+		while (godwit_collect(scene.fake->client, &done, 1) > 0)
+			failures += done.result.status != GODWIT_OK;
+		pass(gap_us);
+	}
+	fake_server_destroy(scene.fake);
+	return failures;
+}
+
+/* The round trip takes 10 to 20 ms, or 1 to 11, and the callers wait for 50. */
+static void jitter_fails_no_call_that_has_time(void)
+{
+	for (uint64_t gap_us = 500; gap_us <= 8000; gap_us *= 4) {
+		for (uint32_t kind = 0; kind < 4; kind++) {
+			begin(1000, 0, kind % 2 ? 10 * MS : 1 * MS);
+			scene.jitter_us = 5 * MS;
+			CU_ASSERT_EQUAL(count_failures(kind / 2 ? GODWIT_OP_SET : GODWIT_OP_GET, 50,
+						       gap_us),
+					0);
+		}
+	}
 }
 
 /* The node answers at once, but the caller looks at the replies only after 200 ms. */
@@ -581,6 +629,7 @@ int main(void)
 		UNIT_TEST(the_limit_recovers_on_a_path_that_has_become_longer),
 		UNIT_TEST(writes_that_wait_for_a_distant_replica_keep_the_limit),
 		UNIT_TEST(the_jitter_of_impatient_callers_keeps_the_limit),
+		UNIT_TEST(jitter_fails_no_call_that_has_time),
 		UNIT_TEST(a_busy_caller_keeps_the_limit),
 		UNIT_TEST(operations_wait_through_a_failover_for_their_whole_time_out),
 		UNIT_TEST(a_node_that_refuses_everything_is_asked_less),
