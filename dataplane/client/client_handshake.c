@@ -210,6 +210,8 @@ bool client_session_on_hello_reply(struct godwit *client, struct client_session 
 
 	if (!wire_hello_reply_read(body, body_size, &reply) || reply.client_nonce != session->nonce)
 		return false;
+	/* A change of the cluster needs a series of a stranger's answers. */
+	client_backoff_reset(&session->backoff);
 	if (!client_known_admits(client, session, header->sequence, &reply)) {
 		treat_as_silent(client, session);
 		return false;
@@ -291,11 +293,16 @@ void client_handshake_tick(struct godwit *client, struct client_session *session
 	if (session->hello_count >= CLIENT_LOSSES_SUSPECT && has_operations(session) &&
 	    !is_carried(client, session))
 		client_map_want(client, NULL, true);
-	if (session->state == CLIENT_SESSION_PROVING && session->hello_count >= PROOF_COUNT_MAX &&
-	    client->now_us - session->hello_first_us >= 2 * session->greeting_us)
+	if (!client_session_may_repeat(client, session)) {
+		session->hello_sent_us = client->now_us;
+		session->hello_count++;
+	} else if (session->state == CLIENT_SESSION_PROVING &&
+		   session->hello_count >= PROOF_COUNT_MAX &&
+		   client->now_us - session->hello_first_us >= 2 * session->greeting_us) {
 		greet(client, session);
-	else
+	} else {
 		send_hello(client, session);
+	}
 }
 
 void client_session_use_new_ticket(struct godwit *client)

@@ -124,6 +124,23 @@ void client_map_notice(struct godwit *client, struct client_session *session, ui
 
 /* ---- asking ---- */
 
+/* The first question to each node goes at once. Further ones also share the pause of the search, which
+ * would otherwise send the more, the more nodes are slow.
+ */
+static bool may_send_question(struct godwit *client)
+{
+	struct client_map_fetch *fetch = &client->fetch;
+	const bool is_repeated = fetch->via->backoff.unanswered > 0;
+
+	if ((is_repeated && client_backoff_is_paused(&fetch->backoff, client->now_us)) ||
+	    !client_session_may_repeat(client, fetch->via))
+		return false;
+	if (is_repeated)
+		client_backoff_on_send(&fetch->backoff, client->now_us, client->retry_interval_us,
+				       client->world.random(client->world.context));
+	return true;
+}
+
 static void ask(struct godwit *client)
 {
 	uint8_t bytes[WIRE_HEADER_SIZE + WIRE_MAP_REQUEST_BODY_SIZE];
@@ -136,8 +153,6 @@ static void ask(struct godwit *client)
 	/* Each page has its own sequence, so that a late answer is not taken for another page's. */
 	if (fetch->tries == 0)
 		fetch->sequence = fetch->via->next_sequence++;
-	if (fetch->tries == TRIES_MAX - 1)
-		client_path_suspect(client, fetch->via, fetch->via->path.size_max);
 	header.sequence = fetch->sequence;
 	wire_header_write(bytes, &header);
 	wire_map_request_write(bytes + WIRE_HEADER_SIZE, (uint16_t)fetch->next);
@@ -146,6 +161,10 @@ static void ask(struct godwit *client)
 				       (uint16_t)fetch->via->path.size_max);
 	fetch->sent_us = client->now_us;
 	fetch->tries++;
+	if (!may_send_question(client))
+		return;
+	if (fetch->tries == TRIES_MAX)
+		client_path_suspect(client, fetch->via, fetch->via->path.size_max);
 	client_session_send(client, fetch->via, bytes, sizeof(bytes));
 }
 
@@ -362,6 +381,14 @@ static void ask_anybody(struct godwit *client, struct client_session *failed)
 		fetch->not_before_us = client->now_us + search_pause_us(client);
 }
 
+/* A question that got no answer is repeated only while an operation is pending, or a map is missing.
+ * Idle handles would otherwise keep slow nodes busy for ever.
+ */
+static bool is_dormant(const struct godwit *client)
+{
+	return client->fetch.via && client->map.partition_count > 0 && TAILQ_EMPTY(&client->live);
+}
+
 void client_map_tick(struct godwit *client)
 {
 	struct client_map_fetch *fetch = &client->fetch;
@@ -389,7 +416,7 @@ uint64_t client_map_due_us(const struct godwit *client)
 {
 	const struct client_map_fetch *fetch = &client->fetch;
 
-	if (!fetch->is_wanted)
+	if (!fetch->is_wanted || is_dormant(client))
 		return CLIENT_FOREVER;
 	return fetch->via ? fetch->sent_us + client_pace_patience_us(&fetch->via->pace, 0)
 			  : fetch->not_before_us;
@@ -541,6 +568,8 @@ bool client_map_on_reply(struct godwit *client, struct client_session *session,
 	if (!client_map_is_asked(client, session, header) || header->session_id != session->id ||
 	    !wire_map_reply_read(body, body_size, &page) || page.first_partition != fetch->next)
 		return false;
+	client_backoff_reset(&session->backoff);
+	client_backoff_reset(&fetch->backoff);
 	if (fetch->next && (fetch->pages.version != header->map_version ||
 			    fetch->pages.partition_count != page.partition_count)) {
 		restart(client); /* the map changed between two pages */

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "dataplane/client/client_address.h"
+#include "dataplane/client/client_backoff.h"
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_map.h"
 #include "storage/base/limits.h"
@@ -45,6 +46,7 @@ struct client_map_fetch {
 	uint32_t sequence;
 	uint64_t sent_us;
 	uint32_t tries;          /* of the present page */
+	struct client_backoff backoff; /* of repeated questions to all nodes together */
 	uint64_t not_before_us;  /* the next fetch */
 	struct client_map pages; /* what is known so far; partitions [0, next) */
 	uint32_t next;

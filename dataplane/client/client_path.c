@@ -125,6 +125,9 @@ void client_path_suspect(struct godwit *client, struct client_session *session, 
 	uint64_t pause_us = MAX(PAUSE_PATIENCES * client_pace_patience_us(&session->pace, 0),
 				MIN(earned_us, WIDEN_AFTER_US));
 
+	/* A slow node is far more common than a path that has become narrow. */
+	if (client_backoff_has_begun(&session->backoff))
+		pause_us = MAX(pause_us, WIDEN_AFTER_US);
 	if (size <= CLIENT_PATH_SIZE_MIN || is_searching(path) ||
 	    client->now_us < path->since_us + pause_us)
 		return;
@@ -157,8 +160,15 @@ bool client_path_on_pong(struct godwit *client, struct client_session *session,
 		return false;
 	/* A PONG of the largest size ends the search for the path MTU, even if it comes late. */
 	if (size == session->datagram_size_max) {
+		path->silent_rounds = 0;
 		settle(client, session, session->datagram_size_max);
 		return true;
+	}
+	/* A search that has ended in silence goes on if its short PING was only delayed. */
+	if (!is_searching(path) && path->silent_rounds > 0 && size == WIRE_HEADER_SIZE &&
+	    header->sequence == path->sequence) {
+		path->state = CLIENT_PATH_SEARCHING;
+		client_session_start(client, session);
 	}
 	if (!is_searching(path))
 		return true;
@@ -178,6 +188,14 @@ bool client_path_on_pong(struct godwit *client, struct client_session *session,
 	return true;
 }
 
+/* If not even the short PING of a suspicion comes back, the size was not the cause of the losses. */
+static uint32_t silent_rounds_max(const struct client_path *path)
+{
+	if (path->state == CLIENT_PATH_AWAITED)
+		return SILENT_ROUNDS_AWAITED_MAX;
+	return path->is_tried && path->round == 0 ? 1 : SILENT_ROUNDS_MAX;
+}
+
 void client_path_tick(struct godwit *client, struct client_session *session)
 {
 	struct client_path *path = &session->path;
@@ -192,11 +210,12 @@ void client_path_tick(struct godwit *client, struct client_session *session)
 	}
 	if (client->now_us < client_path_due_us(session))
 		return;
-	if (++path->silent_rounds <
-	    (path->state == CLIENT_PATH_AWAITED ? SILENT_ROUNDS_AWAITED_MAX : SILENT_ROUNDS_MAX))
+	if (++path->silent_rounds >= silent_rounds_max(path))
+		settle(client, session, path->size_max);
+	else if (client_session_may_repeat(client, session))
 		send_round(client, session);
 	else
-		settle(client, session, path->size_max);
+		path->since_us = client->now_us;
 }
 
 uint64_t client_path_due_us(const struct client_session *session)

@@ -87,6 +87,18 @@ void client_session_activate(struct godwit *client, struct client_session *sessi
 
 /* ---- sending, also for another session ---- */
 
+/* A handle that is opening has little time, and may be waiting for a node that starts. */
+bool client_session_may_repeat(struct godwit *client, struct client_session *session)
+{
+	if (client->map.partition_count == 0)
+		return true;
+	if (client_backoff_is_paused(&session->backoff, client->now_us))
+		return false;
+	client_backoff_on_send(&session->backoff, client->now_us, client->retry_interval_us,
+			       client->world.random(client->world.context));
+	return true;
+}
+
 void client_session_send(struct godwit *client, struct client_session *session,
 			 const uint8_t *bytes, size_t size)
 {
@@ -226,6 +238,8 @@ static bool is_within_window(const struct client_session *session)
 /* A silent node gets little more than it has, but the window shrinks only for what turns out to be lost. */
 static bool has_window(const struct client_session *session)
 {
+	if (client_backoff_has_begun(&session->backoff))
+		return session->flying == 0;
 	return session->flying <
 	       (session->losses_in_row ? CLIENT_WINDOW_MIN : session->pace.window);
 }
@@ -454,7 +468,7 @@ static void tick_silence(struct godwit *client, struct client_session *session)
 	client_request_review_all(client, session);
 	request = session->losses_in_row ? TAILQ_FIRST(&session->flight)
 					 : TAILQ_LAST(&session->flight, client_request_list);
-	if (request)
+	if (request && client_session_may_repeat(client, session))
 		client_request_send_again(client, request);
 	session->quiet_since_us = client->now_us;
 	session->losses_in_row++;

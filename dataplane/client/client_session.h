@@ -10,6 +10,7 @@
 #include <sys/queue.h>
 
 #include "dataplane/client/client_address.h"
+#include "dataplane/client/client_backoff.h"
 #include "dataplane/client/client_key.h"
 #include "dataplane/client/client_operation.h"
 #include "dataplane/client/client_overload.h"
@@ -98,6 +99,7 @@ struct client_session {
 	uint16_t worker_count;
 
 	struct client_pace pace;
+	struct client_backoff backoff;
 	struct client_overload overload;
 	struct client_path path;
 	struct client_series series;
@@ -194,6 +196,9 @@ bool client_session_on_reply(struct godwit *client, struct client_session *sessi
 /* The same for a REPLY that has reached a sealed handle in clear. */
 bool client_session_on_hint(struct godwit *client, struct client_session *session,
 			    const struct wire_header *header);
+
+/* Returns whether a timeout may send a datagram to the session's node now, and then counts that. */
+bool client_session_may_repeat(struct godwit *client, struct client_session *session);
 
 /* Sends a MAP_REQUEST or a GOODBYE, sealed if the handle is. It may be lost. */
 void client_session_send(struct godwit *client, struct client_session *session,

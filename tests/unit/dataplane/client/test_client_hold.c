@@ -205,6 +205,45 @@ static void a_probe_never_waits(void)
 	end();
 }
 
+/* Sends 1,000 writes of 100 bytes to a node that takes long requests. Returns the bytes in flight. */
+static uint32_t send_writes(uint32_t window_lack, uint32_t *longest)
+{
+	static const uint8_t value[100];
+	char key[16];
+	struct godwit_operation set = {
+		.opcode = GODWIT_OP_SET, .key = key, .value = value, .value_size = sizeof(value)
+	};
+	struct client_session *session;
+	const struct client_request *request;
+	uint32_t bytes = 0;
+
+	begin(0, 100);
+	set.key_size = fake_server_key_in(scene.fake, 0, 0, key);
+	session = client_session_lookup(scene.fake->client, scene.fake->ports[0].address);
+	session->long_size_max = WIRE_LONG_SIZE;
+	session->pace.window -= window_lack;
+	for (uint32_t i = 0; i < 1000; i++)
+		godwit_submit(scene.fake->client, &set, ignore, nullptr);
+	godwit_flush(scene.fake->client);
+	*longest = 0;
+	TAILQ_FOREACH (request, &session->flight, link) {
+		bytes += request->size;
+		*longest = MAX(*longest, request->size);
+	}
+	end();
+	return bytes;
+}
+
+static void writes_share_long_requests_within_the_same_window(void)
+{
+	uint32_t longest;
+	const uint32_t short_bytes = send_writes(1, &longest);
+
+	CU_ASSERT(longest <= FAKE_DATAGRAM_MAX);
+	CU_ASSERT(send_writes(0, &longest) <= short_bytes + WIRE_LONG_SIZE);
+	CU_ASSERT(longest > 5 * FAKE_DATAGRAM_MAX);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -216,6 +255,7 @@ int main(void)
 		UNIT_TEST(the_timeout_tells_of_a_datagram_that_waits),
 		UNIT_TEST(a_blocking_call_never_waits),
 		UNIT_TEST(a_probe_never_waits),
+		UNIT_TEST(writes_share_long_requests_within_the_same_window),
 		{ nullptr, nullptr },
 	};
 
