@@ -36,6 +36,9 @@ struct datagram_queue {
 	 * datagrams.
 	 */
 	uint64_t unsegmented;
+	/* The worker has dropped this many datagrams, because its queue was too long. */
+	uint64_t shed;
+	struct port_backlog backlog;
 	struct udp_inbox inbox;
 	uint32_t series_count;
 	struct {
@@ -223,6 +226,7 @@ static void take_series(struct datagram_queue *queue, const struct rte_mbuf *fir
 			return;
 	}
 	udp_inbox_skip_rest(&queue->inbox);
+	queue->backlog.taken_size += rest.size;
 	assert(queue->series_count < RTE_DIM(queue->series));
 	queue->series[queue->series_count].first = first;
 	queue->series[queue->series_count++].rest = rest;
@@ -238,6 +242,7 @@ static void take_packet(struct port_datagrams *datagrams, uint16_t index, struct
 		(uint16_t)RTE_MIN(packet.size, rte_pktmbuf_tailroom(mbuf) - PACKET_HEADERS_SIZE);
 	uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
 
+	datagrams->queues[index].backlog.taken_size += PORT_BACKLOG_MESSAGE_SIZE + size;
 	write_headers(datagrams, index, packet.from, frame, size);
 	memcpy(frame + PACKET_HEADERS_SIZE, packet.bytes, size);
 	mbuf->data_len = (uint16_t)(PACKET_HEADERS_SIZE + size);
@@ -287,6 +292,32 @@ bool port_datagrams_is_behind(const struct port_datagrams *datagrams, uint16_t i
 	const struct datagram_queue *queue = &datagrams->queues[index];
 
 	return queue->series_count > 0 && udp_inbox_was_filled(&queue->inbox);
+}
+
+/* Returns one of the kernel's figures of the socket's memory, or 0 if it tells none. */
+static uint32_t read_memory(const struct datagram_queue *queue, uint32_t which)
+{
+	uint32_t memory[SK_MEMINFO_VARS] = { 0 };
+
+	getsockopt(queue->fd, SOL_SOCKET, SO_MEMINFO, memory, &(socklen_t){ sizeof(memory) });
+	return memory[which];
+}
+
+enum port_shedding port_datagrams_shedding(struct port_datagrams *datagrams, uint16_t index,
+					   uint64_t behind_ms, uint64_t now_ms)
+{
+	struct datagram_queue *queue = &datagrams->queues[index];
+
+	if (port_backlog_is_due(&queue->backlog, behind_ms, now_ms))
+		port_backlog_look(&queue->backlog, read_memory(queue, SK_MEMINFO_RMEM_ALLOC),
+				  now_ms);
+	return port_backlog_shedding(&queue->backlog, now_ms);
+}
+
+void port_datagrams_shed(struct port_datagrams *datagrams, uint16_t index, struct rte_mbuf *mbuf)
+{
+	counter_add(&datagrams->queues[index].shed, 1);
+	rte_pktmbuf_free(mbuf);
 }
 
 int port_datagrams_socket(const struct port_datagrams *datagrams, uint16_t queue)
@@ -601,12 +632,8 @@ uint64_t port_datagrams_missed(const struct port_datagrams *datagrams)
 {
 	uint64_t missed = 0;
 
-	for (uint16_t q = 0; q < datagrams->options.queues; q++) {
-		uint32_t memory[SK_MEMINFO_VARS] = { 0 };
-		socklen_t size = sizeof(memory);
-
-		if (getsockopt(datagrams->queues[q].fd, SOL_SOCKET, SO_MEMINFO, memory, &size) == 0)
-			missed += memory[SK_MEMINFO_DROPS];
-	}
+	for (uint16_t q = 0; q < datagrams->options.queues; q++)
+		missed += read_memory(&datagrams->queues[q], SK_MEMINFO_DROPS) +
+			  counter_read(&datagrams->queues[q].shed);
 	return missed;
 }

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dataplane/net/socket/port_backlog.h"
 #include "dataplane/net/host/failure.h"
 #include "dataplane/net/host/port_link.h"
 #include "dataplane/net/socket/port_socket.h"
@@ -99,6 +100,14 @@ struct udp_series port_datagrams_series(const struct port_datagrams *datagrams, 
  */
 bool port_datagrams_is_behind(const struct port_datagrams *datagrams, uint16_t queue);
 
+/* Returns which of the datagrams that the worker has just received it should drop: see
+ * port_backlog.h. It has been behind without a break since 'behind_ms'.
+ */
+enum port_shedding port_datagrams_shedding(struct port_datagrams *datagrams, uint16_t queue,
+					   uint64_t behind_ms, uint64_t now_ms);
+/* Frees such a frame, and counts it as missed. */
+void port_datagrams_shed(struct port_datagrams *datagrams, uint16_t queue, struct rte_mbuf *mbuf);
+
 /* Returns whether frames wait of which the socket does not tell: answers to ARP requests, or the
  * rest of a long message.
  */
@@ -116,7 +125,9 @@ struct port_room port_datagrams_room(const struct port_datagrams *datagrams);
  */
 uint64_t port_datagrams_unsegmented(const struct port_datagrams *datagrams);
 
-/* Counts the datagrams that the kernel dropped because a queue's room was full. */
+/* Counts the datagrams that the kernel dropped because a queue's room was full, and those that were
+ * shed.
+ */
 uint64_t port_datagrams_missed(const struct port_datagrams *datagrams);
 
 #endif
