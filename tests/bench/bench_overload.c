@@ -8,13 +8,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "dataplane/client_tls/godwit_tls.h"
 #include "dataplane/loadgen/arrival.h"
 
-#define HANDLES_MAX 1000u
+#define HANDLES_MAX 3000u
 #define KEYS 4000u
 #define VALUE_SIZE 1000u
 #define WRITES_PERCENT 10u
@@ -70,7 +71,8 @@ static void take_result(void *context, const struct godwit_result *result)
 	bench->pending--;
 	bench->tally.good += result->status == GODWIT_OK && is_measured(bench);
 	if (result->status != GODWIT_OK && result->status != GODWIT_TIMEOUT &&
-	    result->status != GODWIT_UNKNOWN && result->status != GODWIT_RETRY)
+	    result->status != GODWIT_UNKNOWN && result->status != GODWIT_RETRY &&
+	    result->status != GODWIT_NO_SERVER)
 		errx(1, "libgodwit answers unexpectedly: %s", godwit_status_text(result->status));
 }
 
@@ -137,8 +139,9 @@ static void serve_handles(struct bench *bench)
 
 static void fill(struct bench *bench)
 {
-	for (uint32_t key = 0; key < KEYS; key++) {
-		submit(bench, key, true);
+	/* With many handles, this also gives nearly each one a session with each node. */
+	for (uint32_t i = 0; i < KEYS + 16 * bench->handle_count; i++) {
+		submit(bench, i % KEYS, true);
 		while (bench->pending >= 64)
 			serve_handles(bench);
 	}
@@ -194,6 +197,11 @@ static void run_turn(struct bench *bench, char *line)
 
 static void open_handles(struct bench *bench, const char *server, const struct godwit_login *login)
 {
+	struct rlimit files;
+
+	if (getrlimit(RLIMIT_NOFILE, &files) != 0 ||
+	    setrlimit(RLIMIT_NOFILE, &(struct rlimit){ files.rlim_max, files.rlim_max }) != 0)
+		err(1, "cannot raise the limit of open files");
 	bench->poller = epoll_create1(0);
 	for (uint32_t i = 0; i < bench->handle_count; i++) {
 		struct epoll_event event = { .events = EPOLLIN, .data.u32 = i };
