@@ -45,6 +45,8 @@ struct admin_link {
 	struct evhttp_connection *connection;
 	bool is_closed;
 	bool awaits_handshake;
+	/* libevent may end a request while it takes it, for example if the address has no route. */
+	bool awaits_reply;
 	uint64_t used_ms;
 	/* The user has spelled the host like this. */
 	char host[HOST_SIZE_MAX];
@@ -115,6 +117,7 @@ static void on_reply(struct evhttp_request *request, void *context)
 			exchange->body =
 				read_body(request, (const char *)evbuffer_pullup(input, -1), size);
 	}
+	link->awaits_reply = false;
 	event_base_loopbreak(link->all->base);
 }
 
@@ -379,10 +382,11 @@ static enum ctl_exit ask_once(struct ctl *ctl, struct admin_link *link)
 	if (code != CTL_OK)
 		return code;
 	evhttp_connection_set_timeout_tv(link->connection, &timeout);
+	link->awaits_reply = true;
 	code = send_request(ctl, link);
 	if (code == CTL_OK && is_new)
 		tune_socket(socket_of(link));
-	if (code == CTL_OK)
+	if (code == CTL_OK && link->awaits_reply)
 		await_reply(link->all->base);
 	link->used_ms = command_steady_ms();
 	if (link->is_closed || exchange->status == 0)

@@ -98,6 +98,15 @@ test_the_admin_address_is_enough() {
 	expect_match "the error of the dead admin address" "$(cat "$WORK/output")" '127.0.0.1:7791'
 }
 
+# The first address keeps its connection open, and redirects the probe, so the second one is tried too.
+test_an_address_without_a_route_fails_while_another_connection_is_kept() {
+	net_create a
+	mkdir -p "$WORK/v1/health"
+	echo '{"nodes": []}' >"$WORK/v1/nodes"
+	start_server proxy 7790 python3 -m http.server -p HTTP/1.1 -b 127.0.0.1 -d "$WORK" 7790
+	expect_equal "exit code" "$(code_of in_net a timeout 30 "$GODWITCTL" -a 127.0.0.1:7790,10.9.0.2:7790 nodes)" 0
+}
+
 missing_keys() {
 	ctl a keys k | sort -u | comm -13 - "$WORK/keys" | wc -l
 }
