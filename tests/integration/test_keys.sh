@@ -107,6 +107,28 @@ test_an_address_without_a_route_fails_while_another_connection_is_kept() {
 	expect_equal "exit code" "$(code_of in_net a timeout 30 "$GODWITCTL" -a 127.0.0.1:7790,10.9.0.2:7790 nodes)" 0
 }
 
+# Seen from another network, the address of a member may belong to any host.
+test_a_listing_sends_a_token_in_clear_only_to_the_named_address() {
+	local n options=(--set cluster.bootstrap=on)
+	net_create a
+	(umask 077 && echo 0123456789abcdef0123 >"$WORK/token")
+	export GODWIT_ADMIN=10.9.0.1 GODWIT_TOKEN_FILE=$WORK/token
+	for n in 1 2; do
+		in_net a ip address add "10.9.0.$n/32" dev lo
+		socket_node $n "${options[@]}" --set admin.listen="10.9.0.$n:7780" --set admin.token_file="$WORK/token"
+		wait_until $READY_S_MAX logged a/$n 'cluster: member '
+		options=(--set cluster.join=127.0.0.1:7800)
+	done
+	wait_until 20 has_share n2
+	in_net a nft 'add table inet watch; add chain inet watch in { type filter hook input priority 0; }
+		add rule inet watch in ip daddr 10.9.0.2 tcp dport 7780 counter'
+	# With more keys than a page holds, some page of the second node is followed by another page.
+	in_net a "$BUILD/godwit-bench" --server 127.0.0.1 --load $KEYS --keys $KEYS --duration 0 >"$WORK/bench" 2>&1 ||
+		fail "$(cat "$WORK/bench")"
+	expect_equal "listed" "$(ctl a keys | sort -u | wc -l)" $KEYS
+	expect_match "packets to the second node" "$(in_net a nft list table inet watch)" 'counter packets 0 '
+}
+
 missing_keys() {
 	ctl a keys k | sort -u | comm -13 - "$WORK/keys" | wc -l
 }

@@ -10,7 +10,7 @@
 
 #define PAUSE_MS 200u
 
-bool admin_retry_is_on_loopback(const struct ctl *ctl)
+static bool is_asked_on_loopback(const struct ctl *ctl)
 {
 	struct node_address address = { 0 };
 	char host[256];
@@ -38,7 +38,7 @@ static void add_other(struct admin_retry *retry, const json_t *member, const jso
 	if (node_address_is_wildcard(&address))
 		address = bus;
 	if (node_address_is_loopback(&address) &&
-	    !(node_address_is_loopback(&bus) && admin_retry_is_on_loopback(retry->ctl)))
+	    !(node_address_is_loopback(&bus) && is_asked_on_loopback(retry->ctl)))
 		return;
 	retry->member_count++;
 	other->name = json_text_at(member, "name");

@@ -33,9 +33,6 @@ struct admin_retry {
 void admin_retry_init(struct admin_retry *retry, struct ctl *ctl, const json_t *cluster,
 		      const json_t *nodes, const json_t *overview);
 
-/* Returns whether ctl->admin is a loopback address. */
-bool admin_retry_is_on_loopback(const struct ctl *ctl);
-
 /* Asks one of the members once, as admin_ask_member() does. */
 json_t *admin_retry_ask(struct admin_retry *retry, uint32_t index, const char *path);
 

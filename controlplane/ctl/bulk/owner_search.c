@@ -15,12 +15,12 @@ static json_t *ask(struct owner_search *search, const char *path)
 	return admin_ask_member(&search->ctl, nullptr, path, nullptr, &(int){});
 }
 
-/* A user who sends a token in clear to a loopback address may have a tunnel there, so that the token
- * stays off the network.
+/* Without TLS, nothing proves that a member's address leads to that member from here. The named
+ * address may also be a tunnel that keeps the token off the network.
  */
 static bool may_leave_named_address(const struct ctl *ctl)
 {
-	return admin_is_secure(ctl) || !ctl->token_file || !admin_retry_is_on_loopback(ctl);
+	return admin_is_secure(ctl) || !ctl->token_file;
 }
 
 struct owner_search *owner_search_create(const struct ctl *ctl)
