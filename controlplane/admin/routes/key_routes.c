@@ -4,6 +4,7 @@
 #include <event2/http.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/queue.h>
 
 #include "controlplane/admin/admin_gather.h"
@@ -126,12 +127,26 @@ static json_t *count_served(const struct migration_routes *routes)
 	return json_pack("{so}", "counts", counts);
 }
 
+static const json_t *counts_of(const json_t *answers, size_t index)
+{
+	return json_object_get(json_object_get(json_array_get(answers, index), "body"), "counts");
+}
+
+/* The node itself may have left its cluster while it waited for the answers. */
+static uint32_t partition_count_of(const json_t *answers)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < json_array_size(answers); i++)
+		count = MAX(count, json_array_size(counts_of(answers, i)));
+	return (uint32_t)count;
+}
+
 /* Returns the partition's count from any member that has served it, or NULL. */
 static const json_t *find_count(const json_t *answers, uint32_t partition)
 {
 	for (size_t i = 0; i < json_array_size(answers); i++) {
-		const json_t *body = json_object_get(json_array_get(answers, i), "body");
-		const json_t *count = json_array_get(json_object_get(body, "counts"), partition);
+		const json_t *count = json_array_get(counts_of(answers, i), partition);
 
 		if (json_is_integer(count))
 			return count;
@@ -142,9 +157,9 @@ static const json_t *find_count(const json_t *answers, uint32_t partition)
 /* The page ends before the first partition that no member has counted, for example because it is
  * moving. The further pages come from the owners, and wait or fail as those of a list do.
  */
-static void add_counts_up(void *context, json_t *answers, struct admin_reply *reply)
+static void add_counts_up(void *, json_t *answers, struct admin_reply *reply)
 {
-	const uint32_t partition_count = routes_owners(context)->partition_count;
+	const uint32_t partition_count = partition_count_of(answers);
 	struct key_cursor cursor = { 0 };
 	const json_t *count;
 	json_int_t sum = 0;
@@ -161,8 +176,7 @@ static void count_all(struct migration_routes *routes, struct admin_reply *reply
 						 .members = routes_members(routes),
 						 .method = ADMIN_GET,
 						 .path = PATH_KEY_COUNTS,
-						 .finish = add_counts_up,
-						 .context = routes };
+						 .finish = add_counts_up };
 
 	admin_gather(&question, count_served(routes), reply);
 }
