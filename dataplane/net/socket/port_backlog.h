@@ -22,7 +22,9 @@ constexpr uint64_t PORT_BACKLOG_LOOK_MS = 50;
  * which clients slow down by themselves.
  */
 constexpr uint64_t PORT_BACKLOG_DELAY_MS_MAX = 200;
-/* The kernel charges a socket about this many bytes for a message, beside its payload. */
+/* The kernel charges a socket about this many bytes for a message, beside its payload. Some drivers
+ * charge up to three times as much, and the worker then sheds sooner.
+ */
 constexpr uint32_t PORT_BACKLOG_MESSAGE_SIZE = 1024;
 
 /* Questions are shed for this time after the queue was too long. */
@@ -41,6 +43,8 @@ struct port_backlog {
 	uint64_t looked_ms;
 	/* The worker has taken this many of the kernel's bytes since that look. */
 	uint64_t taken_size;
+	/* The last look has found the queue too long. */
+	bool was_long;
 	bool is_shedding;
 	uint64_t strained_until_ms;
 };

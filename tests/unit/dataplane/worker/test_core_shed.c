@@ -71,6 +71,8 @@ static void a_long_queue_costs_only_the_datagrams_of_clients(void)
 	begin_behind(100);
 	CU_ASSERT_FALSE(is_shed(CLIENT_PORT, WIRE_REQUEST));
 	core->now_ms += PORT_BACKLOG_LOOK_MS;
+	CU_ASSERT_FALSE(is_shed(CLIENT_PORT, WIRE_REQUEST));
+	core->now_ms += PORT_BACKLOG_LOOK_MS;
 	CU_ASSERT(is_shed(CLIENT_PORT, WIRE_REQUEST));
 	CU_ASSERT_FALSE(is_shed(UNIT_NODE_PORT, WIRE_COPY) || is_shed(UNIT_NODE_PORT, WIRE_PING));
 	core->behind_ms = core->now_ms;
@@ -87,6 +89,8 @@ static void a_worker_that_catches_up_drops_nothing(void)
 	struct rte_mbuf *mbuf;
 
 	begin_behind(100);
+	CU_ASSERT_FALSE(is_shed(CLIENT_PORT, WIRE_REQUEST));
+	core->now_ms += PORT_BACKLOG_LOOK_MS;
 	CU_ASSERT_FALSE(is_shed(CLIENT_PORT, WIRE_REQUEST));
 	for (uint32_t i = 0; i < 80; i++)
 		rte_pktmbuf_free_bulk(&mbuf, port_receive(port, 0, &mbuf, 1));

@@ -48,16 +48,26 @@ static void a_queue_that_is_soon_emptied_is_served_whole(void)
 	}
 }
 
+static void a_worker_that_has_lost_its_cpu_once_sheds_nothing(void)
+{
+	begin();
+	for (uint32_t stall = 0; stall < 10; stall++) {
+		CU_ASSERT_EQUAL(stay_behind(1, 20, PORT_SHEDS_NOTHING), 1);
+		now_ms += 1000;
+		CU_ASSERT_EQUAL(stay_behind(100, 20, PORT_SHEDS_NOTHING), 100);
+	}
+}
+
 static void a_worker_that_cannot_empty_its_queue_still_serves(void)
 {
 	begin();
-	CU_ASSERT_EQUAL(stay_behind(5000, 2000, PORT_SHEDS_CLIENTS), 2500);
+	CU_ASSERT_EQUAL(stay_behind(5050, 2000, PORT_SHEDS_CLIENTS), 2500);
 }
 
 static void only_questions_are_shed_for_a_while_after_the_queue_was_empty(void)
 {
 	begin();
-	CU_ASSERT_EQUAL(stay_behind(PORT_BACKLOG_LOOK_MS + 1, 2000, PORT_SHEDS_CLIENTS), 1);
+	CU_ASSERT_EQUAL(stay_behind(2 * PORT_BACKLOG_LOOK_MS + 1, 2000, PORT_SHEDS_CLIENTS), 1);
 	behind_ms = now_ms;
 	CU_ASSERT_EQUAL(stay_behind(PORT_BACKLOG_STRAIN_MS - 1, 10, PORT_SHEDS_QUESTIONS),
 			PORT_BACKLOG_STRAIN_MS - 1);
@@ -69,6 +79,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_saturated_worker_with_a_short_queue_sheds_nothing),
 		UNIT_TEST(a_queue_that_is_soon_emptied_is_served_whole),
+		UNIT_TEST(a_worker_that_has_lost_its_cpu_once_sheds_nothing),
 		UNIT_TEST(a_worker_that_cannot_empty_its_queue_still_serves),
 		UNIT_TEST(only_questions_are_shed_for_a_while_after_the_queue_was_empty),
 		{ nullptr, nullptr },
