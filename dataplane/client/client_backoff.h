@@ -18,7 +18,7 @@
 /* So many datagrams in a row may be lost by chance, and need no pause. */
 constexpr uint32_t CLIENT_BACKOFF_FREE = 3;
 /* The pause begins at one retry interval, and doubles this many times. */
-constexpr uint32_t CLIENT_BACKOFF_DOUBLINGS_MAX = 5;
+constexpr uint32_t CLIENT_BACKOFF_DOUBLINGS_MAX = 4;
 
 struct client_backoff {
 	/* Timeouts have sent this many datagrams since the node last answered in time. */
@@ -36,7 +36,7 @@ static inline bool client_backoff_has_begun(const struct client_backoff *backoff
 	return backoff->unanswered > CLIENT_BACKOFF_FREE;
 }
 
-/* Allows one more datagram, for a new operation that has to wait behind an unanswered request. A busy
+/* Allows one more datagram, for a new operation that has to wait for an unanswered one. A busy
  * handle thus notices at once that its node is back, and sends no more than its callers ask for.
  */
 static inline void client_backoff_end_pause(struct client_backoff *backoff)

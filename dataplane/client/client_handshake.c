@@ -186,8 +186,8 @@ static bool is_needed(const struct godwit *client, const struct client_session *
 {
 	return has_operations(session) ||
 	       (session->is_renewing && session->hello_count < CLIENT_LOSSES_SUSPECT) ||
-	       (session->is_wanted &&
-		(client->fetch.is_wanted || client->now_us < client->fetch.greet_until_us));
+	       (session->is_wanted && (client_map_needs_handshakes(client) ||
+				       client->now_us < client->fetch.greet_until_us));
 }
 
 /* The map is probably old. Writes that wait for this handshake are left to the node's successor, as
@@ -271,7 +271,7 @@ uint64_t client_handshake_due_us(const struct godwit *client, const struct clien
  */
 static bool may_pause(const struct godwit *client, struct client_session *session)
 {
-	if (session->is_wanted && client->fetch.is_wanted)
+	if (session->is_wanted && client_map_needs_handshakes(client))
 		return false;
 	return is_carried(client, session) ? session->hello_count >= CLIENT_LOSSES_SUSPECT
 					   : !is_needed(client, session);

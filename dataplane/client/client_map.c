@@ -124,21 +124,11 @@ void client_map_notice(struct godwit *client, struct client_session *session, ui
 
 /* ---- asking ---- */
 
-/* The first question to each node goes at once. Further ones also share the pause of the search, which
- * would otherwise send the more, the more nodes are slow.
- */
-static bool may_send_question(struct godwit *client)
+/* A request in flight gets the few datagrams that a silent node is sent. Its reply tells of a newer map. */
+static bool may_send_question(struct godwit *client, struct client_session *via)
 {
-	struct client_map_fetch *fetch = &client->fetch;
-	const bool is_repeated = fetch->via->backoff.unanswered > 0;
-
-	if ((is_repeated && client_backoff_is_paused(&fetch->backoff, client->now_us)) ||
-	    !client_session_may_repeat(client, fetch->via))
-		return false;
-	if (is_repeated)
-		client_backoff_on_send(&fetch->backoff, client->now_us, client->retry_interval_us,
-				       client->world.random(client->world.context));
-	return true;
+	return !(via->flying > 0 && client_backoff_has_begun(&via->backoff)) &&
+	       client_session_may_repeat(client, via);
 }
 
 static void ask(struct godwit *client)
@@ -161,7 +151,7 @@ static void ask(struct godwit *client)
 				       (uint16_t)fetch->via->path.size_max);
 	fetch->sent_us = client->now_us;
 	fetch->tries++;
-	if (!may_send_question(client))
+	if (!may_send_question(client, fetch->via))
 		return;
 	if (fetch->tries == TRIES_MAX)
 		client_path_suspect(client, fetch->via, fetch->via->path.size_max);
@@ -384,9 +374,17 @@ static void ask_anybody(struct godwit *client, struct client_session *failed)
 /* A question that got no answer is repeated only while an operation is pending, or a map is missing.
  * Idle handles would otherwise keep slow nodes busy for ever.
  */
-static bool is_dormant(const struct godwit *client)
+static bool is_sought(const struct godwit *client)
 {
-	return client->fetch.via && client->map.partition_count > 0 && TAILQ_EMPTY(&client->live);
+	return client->fetch.is_wanted && (!client->fetch.via || client->map.partition_count == 0 ||
+					   !TAILQ_EMPTY(&client->live));
+}
+
+/* They outlast the gaps between calls with short timeouts. */
+bool client_map_needs_handshakes(const struct godwit *client)
+{
+	return is_sought(client) ||
+	       (client->fetch.is_wanted && client->now_us < client->fetch.sent_us + GREETING_US);
 }
 
 void client_map_tick(struct godwit *client)
@@ -416,7 +414,7 @@ uint64_t client_map_due_us(const struct godwit *client)
 {
 	const struct client_map_fetch *fetch = &client->fetch;
 
-	if (!fetch->is_wanted || is_dormant(client))
+	if (!is_sought(client))
 		return CLIENT_FOREVER;
 	return fetch->via ? fetch->sent_us + client_pace_patience_us(&fetch->via->pace, 0)
 			  : fetch->not_before_us;
@@ -569,7 +567,6 @@ bool client_map_on_reply(struct godwit *client, struct client_session *session,
 	    !wire_map_reply_read(body, body_size, &page) || page.first_partition != fetch->next)
 		return false;
 	client_backoff_reset(&session->backoff);
-	client_backoff_reset(&fetch->backoff);
 	if (fetch->next && (fetch->pages.version != header->map_version ||
 			    fetch->pages.partition_count != page.partition_count)) {
 		restart(client); /* the map changed between two pages */

@@ -7,7 +7,6 @@
 #include <stdint.h>
 
 #include "dataplane/client/client_address.h"
-#include "dataplane/client/client_backoff.h"
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_map.h"
 #include "storage/base/limits.h"
@@ -46,7 +45,6 @@ struct client_map_fetch {
 	uint32_t sequence;
 	uint64_t sent_us;
 	uint32_t tries;          /* of the present page */
-	struct client_backoff backoff; /* of repeated questions to all nodes together */
 	uint64_t not_before_us;  /* the next fetch */
 	struct client_map pages; /* what is known so far; partitions [0, next) */
 	uint32_t next;
@@ -94,6 +92,9 @@ bool client_map_is_asked(const struct godwit *client, const struct client_sessio
 /* Takes in a MAP_REPLY; false when it is not the answer to anything asked, or malformed. */
 bool client_map_on_reply(struct godwit *client, struct client_session *session,
 			 const struct wire_header *header, const uint8_t *body, size_t body_size);
+
+/* Returns whether the handshakes that a search for the map has begun go on. */
+bool client_map_needs_handshakes(const struct godwit *client);
 
 /* Asks, asks again, or asks another. */
 void client_map_tick(struct godwit *client);

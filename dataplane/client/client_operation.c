@@ -10,6 +10,7 @@
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_ttl.h"
+#include "storage/base/poison.h"
 
 static_assert((int)GODWIT_OP_GET == WIRE_GET && (int)GODWIT_OP_TTL == WIRE_TTL &&
 		      (int)GODWIT_OP_FLUSH == WIRE_FLUSH && (int)GODWIT_OP_PREPEND == WIRE_PREPEND,
@@ -193,6 +194,7 @@ static struct client_operation *take_spare(struct client_spares *spares)
 {
 	struct client_operation *spare = spares->first;
 
+	ASAN_UNPOISON_MEMORY_REGION(spare, sizeof(*spare) + CLIENT_OPERATION_ROOM_MIN);
 	spares->first = TAILQ_NEXT(spare, list_link);
 	spares->count--;
 	return spare;
@@ -224,6 +226,7 @@ void client_operation_destroy(struct client_operation *operation, struct client_
 	TAILQ_NEXT(operation, list_link) = spares->first;
 	spares->first = operation;
 	spares->count++;
+	ASAN_POISON_MEMORY_REGION(operation, sizeof(*operation) + CLIENT_OPERATION_ROOM_MIN);
 }
 
 void client_spares_fini(struct client_spares *spares)

@@ -125,9 +125,6 @@ void client_path_suspect(struct godwit *client, struct client_session *session, 
 	uint64_t pause_us = MAX(PAUSE_PATIENCES * client_pace_patience_us(&session->pace, 0),
 				MIN(earned_us, WIDEN_AFTER_US));
 
-	/* A slow node is far more common than a path that has become narrow. */
-	if (client_backoff_has_begun(&session->backoff))
-		pause_us = MAX(pause_us, WIDEN_AFTER_US);
 	if (size <= CLIENT_PATH_SIZE_MIN || is_searching(path) ||
 	    client->now_us < path->since_us + pause_us)
 		return;

@@ -36,8 +36,7 @@ struct bundle {
 
 static bool takes_bundles(const struct client_session *session)
 {
-	return session->series.passes && session->losses_in_row == 0 &&
-	       session->pace.window == session->pace.window_max &&
+	return session->series.passes && client_session_is_lossless(session) &&
 	       session->path.size_max == session->datagram_size_max;
 }
 

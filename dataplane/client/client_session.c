@@ -238,8 +238,6 @@ static bool is_within_window(const struct client_session *session)
 /* A silent node gets little more than it has, but the window shrinks only for what turns out to be lost. */
 static bool has_window(const struct client_session *session)
 {
-	if (client_backoff_has_begun(&session->backoff))
-		return session->flying == 0;
 	return session->flying <
 	       (session->losses_in_row ? CLIENT_WINDOW_MIN : session->pace.window);
 }

@@ -128,6 +128,12 @@ struct client_session {
 	uint64_t quiet_since_us; /* the last answer or time-out */
 };
 
+/* Returns whether the session has lost no datagram lately. A loss shrinks its window for a while. */
+static inline bool client_session_is_lossless(const struct client_session *session)
+{
+	return session->losses_in_row == 0 && session->pace.window == session->pace.window_max;
+}
+
 /* The session with the port at 'address', made if it is new. NULL without memory. It lives as long
  * as the client.
  */

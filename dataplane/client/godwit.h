@@ -460,7 +460,8 @@ GODWIT_API size_t godwit_set_many(struct godwit *client, const struct godwit_pai
 typedef void godwit_callback(void *context, const struct godwit_result *result);
 
 /* Accepts one operation; key and value are copied. Operations submitted one after the other share
- * datagrams. A datagram that is not full is sent by godwit_flush() or godwit_process().
+ * datagrams. A datagram that is not full is sent by the next godwit_flush(), or by
+ * godwit_process() when it is due.
  *
  * GODWIT_OK: 'callback' will be called. Otherwise it will not be called, and nothing was sent:
  * GODWIT_INVALID_ARGUMENT, GODWIT_TOO_LARGE (over 16 MiB; the server's own limit may be lower, and is
@@ -470,13 +471,14 @@ GODWIT_API enum godwit_status godwit_submit(struct godwit *client,
 					    const struct godwit_operation *operation,
 					    godwit_callback *callback, void *context);
 
-/* Sends what was submitted, as far as in_flight_max, the socket's buffer and losses allow.
- *
- * A busy handle lets its datagrams fill. With 16 or more pending operations, and over 32,000 a
- * second, one that is not full waits for the replies to the last send, but at most 0.5 ms. The first
- * godwit_process() after that sends it, and godwit_timeout_ms() tells of it.
- */
+/* Sends what was submitted, as far as in_flight_max, the socket's buffer and losses allow. */
 GODWIT_API void godwit_flush(struct godwit *client);
+
+/* Sends as godwit_process() does, which lets the datagrams of a busy handle fill. With 16 or more
+ * pending operations, and over 32,000 a second, one that is not full waits for the replies to the
+ * last send. The wait ends after 0.5 ms at the latest, which godwit_timeout_ms() rounds up to 1.
+ */
+GODWIT_API void godwit_flush_due(struct godwit *client);
 
 /* Reads what has arrived, sends what is due, and calls callbacks. Never waits. Returns how many
  * operations ended.

@@ -190,7 +190,7 @@ func (h *handle) flush(now time.Time) {
 	case len(h.cancelled) > 0 && !h.isPolled:
 		h.collect()
 	default:
-		C.godwit_flush(h.native)
+		C.godwit_flush_due(h.native)
 	}
 }
 

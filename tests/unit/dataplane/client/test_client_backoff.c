@@ -8,6 +8,9 @@ static constexpr uint32_t NODES = 3;
 static constexpr uint64_t MS = 1000;
 static constexpr uint64_t SECOND = 1000 * MS;
 
+/* In ten seconds each node gets one datagram in about 320 ms, and a few PINGs with them. */
+static constexpr uint64_t RARE_MAX = NODES * 40;
+
 static struct fake_server *fake;
 static uint32_t answered;
 
@@ -60,12 +63,18 @@ static void begin(uint32_t timeout_ms, uint32_t silent)
 	set_silent(silent);
 }
 
+static void end_session(uint32_t node)
+{
+	client_session_leave(fake->client,
+			     client_session_lookup(fake->client, fake->ports[node].address));
+}
+
 static void all_kinds_of_datagrams_to_silent_nodes_become_rare(void)
 {
 	begin(20000, NODES);
 	submit_read(0);
-	CU_ASSERT(pass(2 * SECOND) <= 30);
-	CU_ASSERT(pass(10 * SECOND) <= 40);
+	pass(2 * SECOND);
+	CU_ASSERT(pass(10 * SECOND) <= RARE_MAX);
 	fake_server_destroy(fake);
 }
 
@@ -80,7 +89,7 @@ static void the_pause_outlasts_its_operation(void)
 		submit_read(0);
 		later += pass(2 * SECOND);
 	}
-	CU_ASSERT(later <= 10 * first / 3);
+	CU_ASSERT(later <= 10 * first / 2);
 	fake_server_destroy(fake);
 }
 
@@ -96,13 +105,11 @@ static void an_idle_handle_sends_nothing(void)
 
 static void handshakes_with_a_silent_node_become_rare(void)
 {
-	begin(20000, 0);
-	client_session_leave(fake->client,
-			     client_session_lookup(fake->client, fake->ports[0].address));
-	set_silent(NODES);
+	begin(20000, NODES);
+	end_session(0);
 	submit_read(0);
 	pass(2 * SECOND);
-	CU_ASSERT(pass(10 * SECOND) <= 40);
+	CU_ASSERT(pass(10 * SECOND) <= RARE_MAX);
 	fake_server_destroy(fake);
 }
 
@@ -126,8 +133,10 @@ static void a_failover_is_noticed_as_soon_after_a_long_silence(void)
 
 static void a_busy_handle_notices_at_once_that_its_node_is_back(void)
 {
-	for (uint32_t calls = 100; calls < 200; calls += 9) {
+	for (uint32_t calls = 100; calls < 200; calls += 5) {
 		begin(20000, NODES);
+		if (calls % 2)
+			end_session(0);
 		for (uint32_t call = 0; call < calls + 9; call++) {
 			if (call == calls)
 				set_silent(0);
@@ -135,6 +144,58 @@ static void a_busy_handle_notices_at_once_that_its_node_is_back(void)
 			pass(20 * MS);
 		}
 		CU_ASSERT_EQUAL(answered, calls + 9);
+		fake_server_destroy(fake);
+	}
+}
+
+static void an_idle_handle_ends_the_handshakes_of_its_search(void)
+{
+	begin(1000, NODES);
+	end_session(2);
+	submit_read(0);
+	pass(3 * SECOND);
+	CU_ASSERT_EQUAL(pass(10 * SECOND), 0);
+	fake_server_destroy(fake);
+}
+
+/* Requests expire meanwhile, which must not put off the search. */
+static void a_busy_handle_follows_a_failover_within_one_search(void)
+{
+	for (uint32_t calls = 100; calls < 300; calls += 7) {
+		begin(1000, 1);
+		for (uint32_t call = 0; call < calls + 17; call++) {
+			if (call == calls) {
+				fake->owners[0] = 1;
+				fake->map_version++;
+			}
+			submit_read(0);
+			pass(10 * MS);
+		}
+		CU_ASSERT_EQUAL(fake->client->map.version, fake->map_version);
+		fake_server_destroy(fake);
+	}
+}
+
+/* A route is down for a moment, and comes back through a tunnel. */
+static void a_path_that_is_narrow_after_a_silence_is_soon_found(void)
+{
+	static const uint8_t value[1100];
+	char key[16];
+	size_t key_size;
+
+	for (uint32_t silent_calls = 10; silent_calls <= 60; silent_calls += 25) {
+		begin(1000, 0);
+		key_size = fake_server_key_in(fake, 0, 0, key);
+		godwit_set(fake->client, key, key_size, value, sizeof(value), GODWIT_NO_TTL,
+			   nullptr);
+		fake->request_size_max = fake->reply_size_max = 1000;
+		for (uint32_t call = 0; call < silent_calls + 80; call++) {
+			set_silent(call < silent_calls ? NODES : 0);
+			submit_read(0);
+			pass(10 * MS);
+		}
+		CU_ASSERT(client_session_lookup(fake->client, fake->ports[0].address)
+				  ->path.size_max <= 1000);
 		fake_server_destroy(fake);
 	}
 }
@@ -160,10 +221,10 @@ static void pauses_vary_and_have_a_limit(void)
 
 	for (uint32_t i = 0; i < 100; i++) {
 		client_backoff_on_send(&first, 0, 20 * MS, 0);
-		client_backoff_on_send(&second, 0, 20 * MS, 320 * MS - 1);
+		client_backoff_on_send(&second, 0, 20 * MS, 160 * MS - 1);
 	}
-	CU_ASSERT_EQUAL(first.paused_until_us, 480 * MS);
-	CU_ASSERT_EQUAL(second.paused_until_us, 800 * MS - 1);
+	CU_ASSERT_EQUAL(first.paused_until_us, 240 * MS);
+	CU_ASSERT_EQUAL(second.paused_until_us, 400 * MS - 1);
 }
 
 int main(void)
@@ -175,6 +236,9 @@ int main(void)
 		UNIT_TEST(handshakes_with_a_silent_node_become_rare),
 		UNIT_TEST(a_failover_is_noticed_as_soon_after_a_long_silence),
 		UNIT_TEST(a_busy_handle_notices_at_once_that_its_node_is_back),
+		UNIT_TEST(an_idle_handle_ends_the_handshakes_of_its_search),
+		UNIT_TEST(a_busy_handle_follows_a_failover_within_one_search),
+		UNIT_TEST(a_path_that_is_narrow_after_a_silence_is_soon_found),
 		UNIT_TEST(an_answer_ends_the_pause),
 		UNIT_TEST(pauses_vary_and_have_a_limit),
 		{ nullptr, nullptr },

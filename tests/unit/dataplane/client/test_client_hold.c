@@ -63,7 +63,7 @@ static void pass(uint64_t us)
 {
 	const uint64_t until_us = scene.fake->now_us + us;
 
-	godwit_flush(scene.fake->client);
+	godwit_flush_due(scene.fake->client);
 	while (scene.fake->now_us < until_us)
 		client_wait(scene.fake->client, until_us);
 }
@@ -156,10 +156,10 @@ static void hold_one_read(void)
 		submit_to(0, ignore, nullptr);
 		pass(1);
 		submit_to(0, ignore, nullptr);
-		godwit_flush(scene.fake->client);
+		godwit_flush_due(scene.fake->client);
 	}
 	submit_to(1, ignore, nullptr);
-	godwit_flush(scene.fake->client);
+	godwit_flush_due(scene.fake->client);
 }
 
 static uint32_t queued_for(uint32_t node)
@@ -174,6 +174,14 @@ static void the_timeout_tells_of_a_datagram_that_waits(void)
 	CU_ASSERT(queued_for(1) > 0);
 	CU_ASSERT_EQUAL(godwit_timeout_ms(scene.fake->client), 1);
 	scene.fake->now_us += CLIENT_HOLD_US;
+	godwit_flush_due(scene.fake->client);
+	CU_ASSERT_EQUAL(queued_for(1), 0);
+	end();
+}
+
+static void an_explicit_flush_sends_everything(void)
+{
+	hold_one_read();
 	godwit_flush(scene.fake->client);
 	CU_ASSERT_EQUAL(queued_for(1), 0);
 	end();
@@ -200,7 +208,7 @@ static void a_probe_never_waits(void)
 	client_probe(client, client_session_lookup(client, scene.fake->ports[2].address),
 		     TAILQ_FIRST(&client->live));
 	CU_ASSERT(queued_for(2) > 0);
-	godwit_flush(client);
+	godwit_flush_due(client);
 	CU_ASSERT_EQUAL(queued_for(2), 0);
 	end();
 }
@@ -224,7 +232,7 @@ static uint32_t send_writes(uint32_t window_lack, uint32_t *longest)
 	session->pace.window -= window_lack;
 	for (uint32_t i = 0; i < 1000; i++)
 		godwit_submit(scene.fake->client, &set, ignore, nullptr);
-	godwit_flush(scene.fake->client);
+	godwit_flush_due(scene.fake->client);
 	*longest = 0;
 	TAILQ_FOREACH (request, &session->flight, link) {
 		bytes += request->size;
@@ -253,6 +261,7 @@ int main(void)
 		UNIT_TEST(a_long_round_trip_delays_a_busy_handle_only_by_the_limit),
 		UNIT_TEST(a_silent_node_delays_no_send),
 		UNIT_TEST(the_timeout_tells_of_a_datagram_that_waits),
+		UNIT_TEST(an_explicit_flush_sends_everything),
 		UNIT_TEST(a_blocking_call_never_waits),
 		UNIT_TEST(a_probe_never_waits),
 		UNIT_TEST(writes_share_long_requests_within_the_same_window),
