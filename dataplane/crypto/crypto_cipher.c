@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Implements the cipher with three libraries. intel-ipsec-mb and libsodium work with keys that were
- * expanded once. OpenSSL has one context for each thread, and expands a key for each datagram. The
- * client library is built with OpenSSL alone.
+ * expanded once. OpenSSL has a context for each thread and direction, and expands a key whenever it
+ * differs from the previous one. The client library is built with OpenSSL alone.
  */
 #include "dataplane/crypto/crypto_cipher.h"
 
@@ -31,9 +31,16 @@
  */
 #define KEY_HOT_SIZE_MAX 768u
 
+/* A context of OpenSSL that only encrypts or only decrypts, and the key that it has expanded. */
+struct openssl_direction {
+	EVP_CIPHER_CTX *context;
+	bool has_key;
+	uint8_t key[WIRE_SEAL_KEY_SIZE];
+};
+
 struct seal_cipher {
-	/* This is OpenSSL's cipher context, or NULL if intel-ipsec-mb is used instead. */
-	EVP_CIPHER_CTX *openssl;
+	/* Index 1 encrypts, and index 0 decrypts. This is NULL if intel-ipsec-mb is used instead. */
+	struct openssl_direction *openssl;
 	bool uses_sodium;
 	/* Keys are prefetched up to this size, or up to KEY_HOT_SIZE_MIN if that is more. */
 	uint32_t key_hot_size;
@@ -116,12 +123,19 @@ static bool choose_ipsec_mb(struct seal_cipher *cipher)
 #endif
 }
 
-/* Gives 'cipher' a context of OpenSSL. Frees it and returns NULL on failure. */
+static bool open_direction(struct openssl_direction *direction, bool encrypts)
+{
+	direction->context = EVP_CIPHER_CTX_new();
+	return direction->context && EVP_CipherInit_ex2(direction->context, EVP_aes_256_gcm(),
+							nullptr, nullptr, encrypts, nullptr) == 1;
+}
+
+/* Gives 'cipher' its contexts of OpenSSL. Frees it and returns NULL on failure. */
 static struct seal_cipher *add_openssl(struct seal_cipher *cipher)
 {
-	cipher->openssl = EVP_CIPHER_CTX_new();
-	if (cipher->openssl &&
-	    EVP_CipherInit_ex2(cipher->openssl, EVP_aes_256_gcm(), NULL, NULL, 1, NULL) == 1)
+	cipher->openssl = calloc(2, sizeof(*cipher->openssl));
+	if (cipher->openssl && open_direction(&cipher->openssl[false], false) &&
+	    open_direction(&cipher->openssl[true], true))
 		return cipher;
 	seal_cipher_destroy(cipher);
 	return NULL;
@@ -154,7 +168,11 @@ void seal_cipher_destroy(struct seal_cipher *cipher)
 {
 	if (!cipher)
 		return;
-	EVP_CIPHER_CTX_free(cipher->openssl);
+	for (size_t i = 0; cipher->openssl && i < 2; i++) {
+		EVP_CIPHER_CTX_free(cipher->openssl[i].context);
+		OPENSSL_cleanse(&cipher->openssl[i], sizeof(cipher->openssl[i]));
+	}
+	free(cipher->openssl);
 	free(cipher);
 }
 
@@ -261,28 +279,45 @@ struct message {
 	size_t size;
 };
 
+/* Gives the context a nonce, and the key unless it has that already. Keys are compared by their
+ * bytes, because a new key may have the address of an old one.
+ */
+static bool begin_openssl(struct openssl_direction *direction, const struct seal_key *key,
+			  const uint8_t *nonce, bool encrypts)
+{
+	const bool is_same = direction->has_key &&
+			     CRYPTO_memcmp(direction->key, key->bytes, sizeof(key->bytes)) == 0;
+
+	memcpy(direction->key, key->bytes, sizeof(key->bytes));
+	direction->has_key =
+		EVP_CipherInit_ex2(direction->context, nullptr, is_same ? nullptr : key->bytes,
+				   nonce, encrypts, nullptr) == 1;
+	return direction->has_key;
+}
+
 /* Encrypts or decrypts a message of 'count' pieces. Returns false if OpenSSL fails or the tag is
  * wrong. The first piece has the nonce and the associated bytes, and the tag follows the last.
  */
-static bool run_openssl(EVP_CIPHER_CTX *openssl, const struct seal_key *key,
+static bool run_openssl(struct seal_cipher *cipher, const struct seal_key *key,
 			const struct message *pieces, size_t count, bool encrypts)
 {
+	EVP_CIPHER_CTX *openssl = cipher->openssl[encrypts].context;
 	const struct message *last = &pieces[count - 1];
 	uint8_t *tag = encrypts ? last->to + last->size : (uint8_t *)last->from + last->size;
+	OSSL_PARAM tag_parameters[] = {
+		OSSL_PARAM_octet_string(OSSL_CIPHER_PARAM_AEAD_TAG, tag, WIRE_SEAL_TAG_SIZE),
+		OSSL_PARAM_END,
+	};
 	int written;
-	bool is_ok =
-		EVP_CipherInit_ex2(openssl, NULL, key->bytes, pieces->nonce, encrypts, NULL) == 1 &&
-		EVP_CipherUpdate(openssl, NULL, &written, pieces->associated,
-				 (int)pieces->associated_size) == 1;
+	bool is_ok = begin_openssl(&cipher->openssl[encrypts], key, pieces->nonce, encrypts) &&
+		     EVP_CipherUpdate(openssl, NULL, &written, pieces->associated,
+				      (int)pieces->associated_size) == 1;
 
 	for (const struct message *m = pieces; m <= last && is_ok; m++)
 		is_ok = EVP_CipherUpdate(openssl, m->to, &written, m->from, (int)m->size) == 1;
-	return is_ok &&
-	       (encrypts || EVP_CIPHER_CTX_ctrl(openssl, EVP_CTRL_AEAD_SET_TAG, WIRE_SEAL_TAG_SIZE,
-						tag) == 1) &&
+	return is_ok && (encrypts || EVP_CIPHER_CTX_set_params(openssl, tag_parameters) == 1) &&
 	       EVP_CipherFinal_ex(openssl, last->to + last->size, &written) == 1 &&
-	       (!encrypts ||
-		EVP_CIPHER_CTX_ctrl(openssl, EVP_CTRL_AEAD_GET_TAG, WIRE_SEAL_TAG_SIZE, tag) == 1);
+	       (!encrypts || EVP_CIPHER_CTX_get_params(openssl, tag_parameters) == 1);
 }
 
 static __attribute__((noinline)) bool run_without_ipsec_mb(struct seal_cipher *cipher,
@@ -301,7 +336,7 @@ static __attribute__((noinline)) bool run_without_ipsec_mb(struct seal_cipher *c
 			       m->associated_size, m->nonce, &key->sodium) == 0;
 	}
 #endif
-	return run_openssl(cipher->openssl, key, m, 1, encrypts);
+	return run_openssl(cipher, key, m, 1, encrypts);
 }
 
 static inline bool encrypt_message(struct seal_cipher *cipher, const struct seal_key *key,
@@ -400,5 +435,5 @@ bool seal_run_halves(struct seal_cipher *cipher, const struct seal_key *key,
 		return encrypts || CRYPTO_memcmp(tag, sealed, sizeof(tag)) == 0;
 	}
 #endif
-	return run_openssl(cipher->openssl, key, halves, 2, encrypts);
+	return run_openssl(cipher, key, halves, 2, encrypts);
 }

@@ -101,6 +101,35 @@ static void each_library_opens_what_the_other_has_sealed(void)
 		finish(&ends[i]);
 }
 
+/* Each key is used three times in a row, and has the address of the previous one. */
+static void a_cipher_follows_each_change_of_its_key(void)
+{
+	alignas(64) uint8_t memory[SEAL_KEY_BYTES];
+	const struct end first = begin(SEAL_OPENSSL);
+	struct end end = first;
+
+	for (uint32_t turn = 0; turn < 3 * (WIRE_SEAL_KEY_SIZE + 1); turn++) {
+		uint8_t bytes[WIRE_SEAL_KEY_SIZE] = {}, opened[TEXT_SIZE];
+		uint8_t sealed[TEXT_SIZE + WIRE_SEAL_TAG_SIZE], expected[sizeof(sealed)];
+		struct end fresh = end;
+
+		/* The first key is all zeros, and each later one differs in one more byte. */
+		memset(bytes, 1, turn / 3);
+		end.context.nonce[0] = fresh.context.nonce[0] = (uint8_t)turn;
+		end.key = fresh.key = seal_key_init(memory, end.cipher, bytes);
+		fresh.cipher = seal_cipher_copy(end.cipher);
+		CU_ASSERT_PTR_NOT_NULL_FATAL(fresh.cipher);
+		CU_ASSERT(seals(&fresh, TEXT, TEXT_SIZE, expected));
+		seal_cipher_destroy(fresh.cipher);
+
+		CU_ASSERT(seals(&end, TEXT, TEXT_SIZE, sealed));
+		CU_ASSERT(memcmp(sealed, expected, sizeof(sealed)) == 0);
+		CU_ASSERT(opens(&end, expected, TEXT_SIZE, opened));
+		CU_ASSERT(memcmp(opened, TEXT, TEXT_SIZE) == 0);
+	}
+	finish(&first);
+}
+
 static void libsodium_is_used_wherever_it_has_aes(void)
 {
 	const bool has_aes = sodium_init() >= 0 && crypto_aead_aes256gcm_is_available();
@@ -200,6 +229,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(all_libraries_give_the_known_bytes),
+		UNIT_TEST(a_cipher_follows_each_change_of_its_key),
 		UNIT_TEST(libsodium_is_used_wherever_it_has_aes),
 		UNIT_TEST(each_library_opens_what_the_other_has_sealed),
 		UNIT_TEST(a_changed_bit_is_refused_and_nothing_is_allocated),
