@@ -60,7 +60,7 @@ static inline bool is_at_rest(const struct sim *sim)
 	for (uint32_t i = 0; i < NODES; i++) {
 		if (node_at(sim, i) &&
 		    (!migrator_is_idle(migrator_at(sim, i)) ||
-		     !manager_view(migrator_manager(migrator_at(sim, i)), P).is_settled ||
+		     !manager_is_settled(migrator_manager(migrator_at(sim, i)), P) ||
 		     epoch_at(sim, i, P) != epoch_at(sim, 2, P)))
 			return false;
 	}

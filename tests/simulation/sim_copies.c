@@ -392,7 +392,7 @@ bool sim_are_copies_settled(const struct sim *sim, uint32_t partition)
 		const struct sim_node *node = sim->servers[i].node;
 		const struct node *backups[BACKUP_COUNT_MAX];
 
-		if (node && (!view_of(node, partition).is_settled ||
+		if (node && (!manager_is_settled(migrator_manager(node->migrator), partition) ||
 			     count != RTE_MIN(cluster_backups_wanted(node->cluster),
 					      sim_manager_count(sim) - 1) ||
 			     (count > 0 &&

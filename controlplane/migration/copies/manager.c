@@ -252,7 +252,7 @@ static void plan_run(struct replica_manager *manager, const struct replica *repl
 	if ((replica->has_command || (copy && copy->state == SENT_CHECKING)) &&
 	    manager->now_ms < replica->command_ms + COMMAND_FRESH_MS)
 		run_within(manager, is_pressed ? COMMAND_WAIT_PARKED_US : COMMAND_WAIT_US);
-	if (!manager_view(manager, replica->partition).is_settled)
+	if (!manager_is_settled(manager, replica->partition))
 		run_within(manager, BUSY_US);
 }
 

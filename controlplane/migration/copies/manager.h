@@ -129,7 +129,6 @@ bool manager_keep_copy(struct replica_manager *manager, uint32_t partition);
 struct manager_view {
 	enum manager_role role;
 	bool is_in_step;      /* an entry names this node */
-	bool is_settled;      /* no vote, command or first copy is under way */
 	bool has_move_target; /* it is a migration target, or has handed over to one */
 	bool may_be_stale;    /* a cache is about to delete the items, which may be outdated */
 	/* The partition's items are only a part of a copy: see spare_copy.h. */
@@ -140,6 +139,8 @@ struct manager_view {
 };
 
 struct manager_view manager_view(const struct replica_manager *manager, uint32_t partition);
+/* Returns whether no vote, command, move or first copy of the partition is under way. */
+bool manager_is_settled(const struct replica_manager *manager, uint32_t partition);
 /* Fills in what operators see of a new backup, without times, rates and names. False: this node
  * neither sends nor takes one, apart from a move.
  */

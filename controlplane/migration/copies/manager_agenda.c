@@ -103,7 +103,7 @@ static bool may_rest(const struct replica_manager *manager, const struct replica
 {
 	const struct cluster *cluster = manager->options.cluster;
 
-	if (!manager_view(manager, replica->partition).is_settled || replica->is_parking ||
+	if (!manager_is_settled(manager, replica->partition) || replica->is_parking ||
 	    move_target_is_asking(replica) || replica->since_ms == manager->now_ms)
 		return false;
 	if (replica_is(replica, MANAGER_OWNING))

@@ -26,14 +26,10 @@ struct manager_view manager_view(const struct replica_manager *manager, uint32_t
 	const struct replica *replica = manager->replica ? &manager->replica[partition] : NULL;
 
 	if (!replica)
-		return (struct manager_view){ .role = MANAGER_IDLE, .is_settled = true };
+		return (struct manager_view){ .role = MANAGER_IDLE };
 	return (struct manager_view){
 		.role = (enum manager_role)replica->machine.state,
 		.is_in_step = !replica_is(replica, MANAGER_IDLE) && replica->entry.epoch != 0,
-		.is_settled = replica->machine.state <= MANAGER_FOLLOWING &&
-			      replica_is_decided(replica) && !replica->has_command &&
-			      !sending_find_new(replica) && !replica_has_move_target(replica) &&
-			      move_source_peer(replica) == 0,
 		.has_move_target = replica_has_move_target(replica),
 		.may_be_stale = replica->may_be_stale,
 		.is_being_replaced = spare_is_being_replaced(manager, replica),
@@ -41,6 +37,17 @@ struct manager_view manager_view(const struct replica_manager *manager, uint32_t
 			replica_is(replica, MANAGER_IDLE) && replica->spare.kind == SPARE_OLD,
 		.may_be_last = single_has_all_writes(replica),
 	};
+}
+
+bool manager_is_settled(const struct replica_manager *manager, uint32_t partition)
+{
+	const struct replica *replica = manager->replica ? &manager->replica[partition] : nullptr;
+
+	if (!replica)
+		return true;
+	return replica->machine.state <= MANAGER_FOLLOWING && replica_is_decided(replica) &&
+	       !replica->has_command && !sending_find_new(replica) &&
+	       !replica_has_move_target(replica) && move_source_peer(replica) == 0;
 }
 
 const struct partition_set *manager_due(const struct replica_manager *manager)
