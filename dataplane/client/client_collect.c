@@ -55,12 +55,12 @@ static struct client_operation *take_oldest(struct client_collector *collector,
 	return operation;
 }
 
-void client_collector_fini(struct client_collector *collector)
+void client_collector_fini(struct client_collector *collector, struct client_spares *spares)
 {
 	struct godwit_completion dropped;
 
 	while (collector->finished_count > 0)
-		free(take_oldest(collector, &dropped));
+		client_operation_destroy(take_oldest(collector, &dropped), spares);
 	client_values_free(collector->collected);
 	client_values_fini(&collector->values);
 }

@@ -21,7 +21,7 @@ struct client_collector {
 };
 
 void client_collector_init(struct client_collector *collector);
-void client_collector_fini(struct client_collector *collector);
+void client_collector_fini(struct client_collector *collector, struct client_spares *spares);
 
 /* Takes over an operation that has ended. It keeps its result in place of its request's bytes, so
  * the outcome of a write never lacks memory.

@@ -31,6 +31,7 @@ static void begin_behind(uint32_t waiting)
 	char error[256];
 
 	begin();
+	CU_ASSERT_FATAL(fd >= 0);
 	CU_ASSERT_EQUAL_FATAL(port_open(&port, &options, &needs, error, sizeof(error)), 0);
 	for (uint32_t i = 0; i < waiting; i++)
 		CU_ASSERT_EQUAL(sendto(fd, "x", 1, 0, (const struct sockaddr *)&to, sizeof(to)), 1);
