@@ -355,9 +355,9 @@ static int start_items(struct daemon *daemon, char *error)
 	snprintf(error, ERROR_SIZE, "out of memory");
 	if (dataplane_proxy_control(daemon->dataplane, &client) != 0)
 		return -1;
-	daemon->items = item_service_create(control_loop_base(daemon->loop),
-					    &daemon->process->world, client,
-					    dataplane_control_bell(daemon->dataplane));
+	daemon->items =
+		item_service_create(control_loop_base(daemon->loop), &daemon->process->world,
+				    client, dataplane_control_bell(daemon->dataplane));
 	if (!daemon->items) {
 		proxy_control_destroy(client);
 		return -1;

@@ -48,7 +48,8 @@ int json_bytes_set(json_t *object, const char *name, const void *bytes, size_t s
 static void *decode(const char *text, size_t text_size, size_t *size)
 {
 	uint8_t *bytes = text_size < INT_MAX ? malloc(text_size / 4 * 3 + 3) : NULL;
-	const int count = bytes ? EVP_DecodeBlock(bytes, (const uint8_t *)text, (int)text_size) : -1;
+	const int count =
+		bytes ? EVP_DecodeBlock(bytes, (const uint8_t *)text, (int)text_size) : -1;
 	/* OpenSSL skips blanks at both ends, and takes each '=' for a digit, wherever it stands. */
 	const size_t padding = text_size - strcspn(text, "=");
 

@@ -168,7 +168,8 @@ static json_t *pack_page(const struct sink *sink, uint64_t now_ms)
 
 json_t *key_page_make(const struct key_source *source, struct key_query *query)
 {
-	struct sink sink = { .count_max = query->is_packed ? KEY_PACK_COUNT_MAX : KEY_PAGE_KEYS_MAX };
+	struct sink sink = { .count_max =
+				     query->is_packed ? KEY_PACK_COUNT_MAX : KEY_PAGE_KEYS_MAX };
 	json_t *page;
 
 	if (query->is_count && query->prefix_size == 0)

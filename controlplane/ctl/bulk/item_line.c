@@ -94,8 +94,8 @@ void item_line_write_open(const struct item_line *item, FILE *out)
 		write_number(",\"ttl_at_export_ms\":", item->ttl_ms, out);
 	write_number(",\"ttl_ms\":", item->ttl_ms, out);
 	write_number(",\"flags\":", item->flags, out);
-	item_line_write_bytes(item->is_hash ? ",\"packed_hash" : ",\"value", item->value, item->value_size,
-		    out);
+	item_line_write_bytes(item->is_hash ? ",\"packed_hash" : ",\"value", item->value,
+			      item->value_size, out);
 }
 
 void item_line_write(const struct item_line *item, FILE *out)

@@ -21,7 +21,7 @@
 		  .reply = OWN "\"keys\": [], \"next\": \"1.0.0.0\", \"retry_after_ms\": 100}" },  \
 		{ .request = USERS "&after=1.0.0.0",                                               \
 		  .status = 200,                                                                   \
-		  .reply = "{\"packed_base64\": \"AAAAAAAAAAEAAAAAAAAD7wAAAAAGdXNlcgob\", "            \
+		  .reply = "{\"packed_base64\": \"AAAAAAAAAAEAAAAAAAAD7wAAAAAGdXNlcgob\", "        \
 			   "\"now_ms\": 1000, \"next\": null}" }
 
 static void keys_come_page_by_page_and_steer_no_terminal(void)
