@@ -4,6 +4,7 @@ import asyncio
 import math
 import os
 import random
+import signal
 import sys
 import threading
 import time
@@ -123,6 +124,33 @@ def coroutines_and_futures(address):
 
     asyncio.run(asyncio.wait_for(never_await(), 20))
     client.close()
+
+
+def cancellations(address: str, node_pid: str) -> None:
+    """Writes that are cancelled before they have left are never executed, and the calls among them are."""
+    async def run() -> None:
+        async with godwit.AsyncClient(address, timeout=20) as client:
+            await asyncio.gather(client.set("n", b"0"), client.delete("a"))
+            calls = [client.increment("n", 100), client.increment("n"), client.set_many({"a": b"", "n": b"100"})]
+            calls[0].cancel()
+            calls[2].cancel()
+            equal("the call that stays", await calls[1], 1)
+            equal("items", await client.get_many(["a", "n"]), {"n": b"1"})
+
+            keys, value = [f"large:{number}" for number in range(40)], bytes(500_000)
+            os.kill(int(node_pid), signal.SIGSTOP)
+            try:
+                writes = [*(client.set(key, value) for key in keys[:20]), client.set_many(dict.fromkeys(keys[20:], value))]
+                outcomes = await asyncio.gather(*(asyncio.wait_for(write, 0.05) for write in writes), return_exceptions=True)
+            finally:
+                os.kill(int(node_pid), signal.SIGCONT)
+            equal("outcomes", {type(outcome) for outcome in outcomes}, {asyncio.TimeoutError})
+            # These writes would wait behind the cancelled ones.
+            await client.set_many({f"later:{number}": value for number in range(8)})
+            # The first few writes had left before the cancellation.
+            equal("queued writes that were stored", await client.delete_many(keys[10:]), 0)
+
+    asyncio.run(run())
 
 
 def slips(address):

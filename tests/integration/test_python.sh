@@ -66,6 +66,14 @@ test_calls_for_asyncio_are_coroutines_and_futures() {
 	python_client coroutines_and_futures 127.0.0.1 >"$WORK/output" 2>&1 || fail "a call was refused"
 }
 
+test_asyncio_withdraws_cancelled_calls() {
+	skip_when_sanitized
+	net_create a
+	lone_node
+	python_client cancellations 127.0.0.1 "$(node_pid a)" >"$WORK/output" 2>&1 || fail "a cancelled call went on"
+	node_stop a
+}
+
 test_nothing_fails_while_partitions_move() {
 	local client
 	skip_when_sanitized

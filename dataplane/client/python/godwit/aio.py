@@ -32,8 +32,9 @@ class AsyncClient:
     Calls that are made before the event loop goes on share datagrams. Only after a lone call, the next one leaves at once.
     Opening a client does not wait for a node; the first calls do. ping() and remove_all() run in the event loop's default executor.
 
-    A cancelled call may have been executed. Host names are looked up in the event loop's thread, which can block it for some seconds:
-    give addresses, or names in /etc/hosts. After a fork the client is the parent's alone.
+    Cancelling a call withdraws what has not been sent. A write that has been sent may still be executed.
+    Host names are looked up in the event loop's thread, which can block it for some seconds: give addresses, or names in /etc/hosts.
+    After a fork the client is the parent's alone.
     """
 
     def __init__(self, servers: Union[str, Iterable[str]], *, timeout: float = 1.0, local_address: Optional[str] = None,
@@ -145,6 +146,7 @@ class AsyncClient:
         """Executes all operations, or reads all keys, also if some fail. 'combine' makes the call's result from their outcomes."""
         def submit(loop: asyncio.AbstractEventLoop) -> Call[T]:
             future: Call[T] = Call(loop=loop)
+            future._client = self
             self._process_soon(loop)
             self._pending.add_batch(Work(future, operations, listed, combine))
             return future
@@ -180,6 +182,7 @@ class AsyncClient:
     def _submit(self, loop: asyncio.AbstractEventLoop, wanted: Operation[T]) -> Call[T]:
         """A call that follows a lone one is sent at once, which saves a turn of the event loop. Others wait for more calls."""
         future: Call[T] = Call(loop=loop)
+        future._client = self
         if not self._pending.follows_lone_call():
             self._process_soon(loop)
             self._pending.add_one(wanted, future)
@@ -192,6 +195,12 @@ class AsyncClient:
             self._process_soon(loop)
             raise
         return future
+
+    def _withdraw(self, tag: int) -> None:
+        """Has the operations of a cancelled call ended in the next turn of the event loop."""
+        self._pending.note_cancelled(tag)
+        if self._loop and not self._loop.is_closed():
+            self._process_soon(self._loop)
 
     def _process_soon(self, loop: asyncio.AbstractEventLoop) -> None:
         if not self._is_due:

@@ -1,13 +1,27 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What the methods of AsyncClient return: a future that asyncio also accepts as a coroutine."""
 from asyncio import Future
-from typing import Any, Coroutine, Optional, TypeVar
+from typing import Any, Coroutine, Optional, Protocol, TypeVar
 
 T = TypeVar("T")
 
 
+class _Client(Protocol):
+    def _withdraw(self, tag: int) -> None: ...
+
+
 class _DrivenFuture(Future[T]):
     """A task can drive this future, but asyncio does not take it for a coroutine, because it lacks close()."""
+    # Only a call with operations in the library has these. Two slots cost much less than a done callback for each call.
+    __slots__ = ("_client", "_tag")
+    _client: _Client
+    _tag: int
+
+    def cancel(self, msg: Any = None) -> bool:
+        """Tells the client first, so that the operations are withdrawn before a task that awaits the call can try again."""
+        if not self.done() and hasattr(self, "_tag"):
+            self._client._withdraw(self._tag)
+        return super().cancel(msg)
 
     def send(self, _: None) -> Any:
         return next(self.__await__())

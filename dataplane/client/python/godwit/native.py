@@ -163,6 +163,7 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "godwit_enqueue_gets": (ctypes.c_size_t, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t, ctypes.c_uint64, ctypes.c_void_p),
     "godwit_collect": (ctypes.c_size_t, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t),
     "godwit_cancel": (None, ctypes.c_void_p),
+    "godwit_cancel_tags": (None, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t),
     "godwit_fd": (ctypes.c_int, ctypes.c_void_p),
     "godwit_timeout_ms": (ctypes.c_int, ctypes.c_void_p),
     "godwit_ping": (ctypes.c_int, ctypes.c_void_p, ctypes.c_char_p, ctypes.POINTER(ctypes.c_uint64)),

@@ -5,11 +5,13 @@ A signal handler can raise between any two lines here. So each step may be repea
 """
 import ctypes
 import itertools
+from array import array
 from asyncio import Future
 from typing import Any, Callable
 
 from godwit import native, operation
 from godwit.batch import spans_of
+from godwit.call import Call
 from godwit.errors import error_of, failure_of
 from godwit.handle import Handle
 from godwit.native import LIBRARY, Status
@@ -32,7 +34,7 @@ class Work:
     """The operations of a batch, or the keys that it reads. 'combine' makes the call's result from their outcomes."""
     __slots__ = ("future", "operations", "keys", "combine", "count", "submitted", "outcomes", "has_failed", "stages")
 
-    def __init__(self, future: Future[Any], operations: list[Operation[Any]], keys: list[bytes],
+    def __init__(self, future: Call[Any], operations: list[Operation[Any]], keys: list[bytes],
                  combine: Callable[[list[Any]], Any]) -> None:
         self.future, self.operations, self.keys, self.combine = future, operations, keys, combine
         self.count = len(operations or keys)
@@ -69,11 +71,14 @@ class Pending:
         # Calls of one operation are found by its tag, and batches by their number.
         self._singles: dict[int, tuple[Future[Any], Operation[Any]]] = {}
         self._works: dict[int, Work] = {}
+        # The library has yet to be told that the operations with these tags are cancelled.
+        self._cancelled: set[int] = set()
         self._numbers = itertools.count(1)
         # The latest call was a single operation, and found no other call waiting.
         self._was_alone = False
         self._refusal = ctypes.c_int()
         self._completions = (native.Completion * COMPLETIONS_MAX)()
+        self._refusal_address, self._completions_address = ctypes.addressof(self._refusal), ctypes.addressof(self._completions)
         self._first = self._completions[0]
         self._bytes = memoryview(self._completions).cast("B")
         # The array may have results that no call has got, because an exception came between.
@@ -84,28 +89,37 @@ class Pending:
         """Returns whether the latest call was alone, and has ended."""
         return self._was_alone and not self._singles
 
-    def add_one(self, wanted: Operation[Any], future: Future[Any]) -> None:
+    def add_one(self, wanted: Operation[Any], future: Call[Any]) -> None:
         """Submits the operation of a call, or raises if the library refuses it."""
-        tag = next(self._numbers) << INDEX_BITS
+        future._tag = tag = next(self._numbers) << INDEX_BITS
         self._was_alone = not self._singles and not self._works
         self._singles[tag] = future, wanted
-        if not LIBRARY.godwit_enqueue(self._handle.pointer, ctypes.addressof(wanted.native), 1, tag, ctypes.addressof(self._refusal)):
+        if not LIBRARY.godwit_enqueue(self._handle.pointer, ctypes.addressof(wanted.native), 1, tag, self._refusal_address):
             del self._singles[tag]
             raise error_of(self._refusal.value, wanted.name(), key=wanted.key)
 
     def add_batch(self, work: Work) -> None:
         """Submits the first part of a batch. An operation that the library refuses fails alone."""
         number = next(self._numbers)
+        work.future._tag = number << INDEX_BITS
         self._was_alone = False
         self._works[number] = work
         self._go_on(number, work)
 
+    def note_cancelled(self, tag: int) -> None:
+        """Has the next collect() withdraw the call whose first operation has this tag. Only a batch's latest part is in the library."""
+        work = self._works.get(tag >> INDEX_BITS)
+        end = work.submitted if work else 1
+        self._cancelled.update(range(tag + max(end - self._part_size, 0), tag + end))
+
     def collect(self) -> int:
         """Lets the library send and receive, and ends the calls that have all their results. Returns the number of new results."""
+        if self._cancelled:
+            self._withdraw_cancelled()
         if self._has_unread:
             self._deliver(COMPLETIONS_MAX)
         self._has_unread = True
-        count: int = LIBRARY.godwit_collect(self._handle.pointer, ctypes.addressof(self._completions), COMPLETIONS_MAX)
+        count: int = LIBRARY.godwit_collect(self._handle.pointer, self._completions_address, COMPLETIONS_MAX)
         if count == 1 and not self._works:
             self._end_single(self._first.tag, self._first.result)
         elif count:
@@ -119,6 +133,14 @@ class Pending:
         LIBRARY.godwit_cancel(self._handle.pointer)
         while self.collect():
             pass
+
+    def _withdraw_cancelled(self) -> None:
+        """Ends all cancelled operations in one pass of the library, and collects their results, which count for pending_max."""
+        tags = array("Q", sorted(self._cancelled))
+        LIBRARY.godwit_cancel_tags(self._handle.pointer, *tags.buffer_info())
+        self._cancelled.difference_update(tags)  # A signal handler may have cancelled another call meanwhile.
+        for _ in range(0, len(tags), COMPLETIONS_MAX):
+            self.collect()
 
     def _deliver(self, count: int) -> None:
         """Skips the results that have been delivered before, because their values may be gone."""
@@ -190,7 +212,7 @@ class Pending:
             self._refusal.value = Status.CLOSED
             if index < stop and not self._is_closing:
                 index += enqueue(self._handle.pointer, address + (index - start) * size, stop - index, number << INDEX_BITS | index,
-                                 ctypes.byref(self._refusal))
+                                 self._refusal_address)
             if index < end:
                 refused = work.operation_at(index)
                 work.fail(index, error_of(self._refusal.value if index < stop else Status.TIMEOUT, refused.name(), key=refused.key))

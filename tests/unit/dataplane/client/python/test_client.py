@@ -189,6 +189,60 @@ class AsyncClients(unittest.TestCase):
         with self.assertRaisesRegex(ValueError, "pending_max is 1 to"):
             godwit.AsyncClient(self.address, pending_max=0)
 
+    def test_cancelled_calls_are_withdrawn_together_and_make_room_in_one_turn(self) -> None:
+        async def run() -> None:
+            async with godwit.AsyncClient(self.address, timeout=20, pending_max=5000) as client:
+                staying = client.get("k")
+                calls = [client.get_many(["a", "b"]), client.set_many({"a": b"", "b": b""}), *(client.increment("n") for _ in range(4995))]
+                await asyncio.wait(calls[::2], timeout=0)
+                with mock.patch.object(LIBRARY, "godwit_cancel_tags", wraps=LIBRARY.godwit_cancel_tags) as cancel_tags:
+                    self.assertEqual([call.cancel() for call in calls[::-1] + calls], [True] * len(calls) + [False] * len(calls))
+                    await asyncio.sleep(0)
+                self.assertEqual([call.args[2] for call in cancel_tags.call_args_list], [4999])
+                self.assertEqual((len(client._pending._singles), client._pending._works, staying.done()), (1, {}, False))
+                for call in [staying, *(client.get("k") for _ in range(4999))]:
+                    call.cancel()
+        asyncio.run(run())
+
+    def test_a_task_finds_room_as_soon_as_it_learns_of_the_cancellation(self) -> None:
+        async def retry(client: godwit.AsyncClient) -> None:
+            for begin in (lambda: client.delete("k"), lambda: client.delete_many("a b c".split())) * 2:
+                asyncio.get_running_loop().call_later(0.001, task.cancel)
+                with self.assertRaises(asyncio.CancelledError):
+                    await begin()
+
+        client, loop = godwit.AsyncClient(self.address, timeout=20, pending_max=1), asyncio.new_event_loop()
+        self.addCleanup(loop.close)
+        self.addCleanup(client.close)
+        task = loop.create_task(retry(client))
+        loop.run_until_complete(task)
+
+    def test_a_later_part_of_a_batch_is_withdrawn(self) -> None:
+        async def run() -> None:
+            async with godwit.AsyncClient(self.address, timeout=20, pending_max=2) as client:
+                with mock.patch.object(LIBRARY, "godwit_enqueue_gets", wraps=LIBRARY.godwit_enqueue_gets) as enqueue:
+                    call = client.get_many("a b c d e".split())
+                    LIBRARY.godwit_cancel(client._handle.pointer)  # This ends the first part.
+                    await asyncio.sleep(0)
+                    call.cancel()
+                    await asyncio.sleep(0)
+                self.assertEqual((enqueue.call_count, client._pending._works), (2, {}))
+        asyncio.run(run())
+
+    def test_a_call_of_a_closed_event_loop_is_withdrawn_in_the_next_one(self) -> None:
+        async def begin() -> list[asyncio.Future[bool]]:
+            return [client.delete("k")]
+
+        async def count_waiting() -> int:
+            client.get("k").cancel()
+            await asyncio.sleep(0)
+            return len(client._pending._singles)
+
+        client = godwit.AsyncClient(self.address, timeout=20)
+        self.addCleanup(client.close)
+        self.assertTrue(asyncio.run(begin())[0].cancel())
+        self.assertEqual(asyncio.run(count_waiting()), 0)
+
     def timers_for(self, *waits_ms: int) -> list[float]:
         """Returns the delays of the timers that a client sets if the library asks for these waits, one after each call."""
         async def call() -> list[float]:
