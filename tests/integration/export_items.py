@@ -10,11 +10,13 @@ import os
 import pty
 import random
 import re
+import resource
 import signal
 import socket
 import struct
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 
@@ -222,6 +224,41 @@ def stops():
     for command, closed in (("import", 0), ("export", 1)):
         done = subprocess.run([*CTL, command], stderr=subprocess.PIPE, preexec_fn=lambda fd=closed: os.close(fd), check=False, timeout=20)
         assert done.returncode == 5 and b"Bad file descriptor" in done.stderr, done
+
+
+def follow_advice(said: bytes, folder: str, expected: set[bytes]) -> None:
+    """Continues the export in the folder's FILE as the message says, and imports the result."""
+    advice = re.search(r"to continue, (?:.*`(.*)`)?.*(--from-partition) (\d+), and append", said.decode())
+    assert advice, said
+    if advice[1]:
+        subprocess.run(advice[1], shell=True, cwd=folder, check=True)
+    with open(f"{folder}/FILE", "rb") as file:
+        lines = file.read() + ctl("export", advice[2], advice[3])[0]
+    assert set(lines.splitlines()) == expected
+    ctl("import", given=lines)
+
+
+def cut_off() -> None:
+    ctl("import", given=b"".join(b'{"key":"k%d","value":"%s"}\n' % (i, b"v" * 100) for i in range(20000)))
+    whole = ctl("export")[0]
+    expected = set(whole.splitlines())
+    line_end = whole.index(b"\n", len(whole) // 2)
+    with tempfile.TemporaryDirectory() as folder:
+        for size in (10, line_end - 10, line_end, line_end + 1):
+            with open(f"{folder}/FILE", "wb") as file:
+                done = subprocess.run([*CTL, "export"], stdout=file, stderr=subprocess.PIPE, check=False,
+                                      preexec_fn=lambda size=size: resource.setrlimit(resource.RLIMIT_FSIZE, (size, size)))
+            assert done.returncode == 5, done
+            follow_advice(done.stderr, folder, expected)
+        with subprocess.Popen([*CTL, "export"], stdout=subprocess.PIPE, stderr=subprocess.PIPE) as stalled:
+            assert stalled.stdout
+            first = stalled.stdout.read(300000)
+            time.sleep(0.3)  # The pipe fills meanwhile, so the signal interrupts a write.
+            stalled.terminate()
+            time.sleep(0.3)
+            with open(f"{folder}/FILE", "wb") as file:
+                file.write(first + stalled.stdout.read())
+            follow_advice(stalled.communicate()[1], folder, expected)
 
 
 def changes():

@@ -55,6 +55,11 @@ test_after_a_failure_it_stops_and_can_be_continued() {
 	check stops
 }
 
+test_the_advice_after_a_line_that_is_cut_off_can_be_followed() {
+	start
+	check cut_off
+}
+
 test_an_import_stops_when_its_node_is_gone() {
 	local import code=0
 	start

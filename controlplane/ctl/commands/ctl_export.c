@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
@@ -255,9 +256,26 @@ enum ctl_exit export_run(struct transfer *transfer, struct key_listing *listing,
 	export->job = job;
 	code = export_pages(export, listing);
 	job->failed = count_failed(export);
+	job->may_be_cut_off = export->write_error != 0;
 	item_page_close(&export->page);
 	free(export);
 	return code;
+}
+
+/* A place within a partition would not outlast a restart of its node. A last line that is whole must
+ * stay, because it may belong to an earlier partition. The command for that needs no free space.
+ */
+static enum ctl_exit fail_with_advice(struct ctl *ctl, const struct export_job *job,
+				      uint32_t partition)
+{
+	static const char repair[] =
+		"first drop an unfinished last line from the output FILE with "
+		"`truncate -s $(head -n $(wc -l <FILE) FILE | wc -c) FILE`, then ";
+
+	return command_fail(ctl, CTL_ERROR,
+			    "the export is not complete; to continue, %srun it again with "
+			    "--from-partition %" PRIu32 ", and append the output",
+			    job->may_be_cut_off ? repair : "", partition);
 }
 
 static enum ctl_exit export_listing(struct ctl *ctl, struct key_listing *listing, int argc,
@@ -270,13 +288,11 @@ static enum ctl_exit export_listing(struct ctl *ctl, struct key_listing *listing
 	if (!transfer)
 		return code;
 	progress_init(&job.progress, ctl, "exported", true);
+	/* With this ignored, a limit on the file's size is reported as a full disk is. */
+	signal(SIGXFSZ, SIG_IGN);
 	code = export_run(transfer, listing, &job);
-	/* A place within a partition would not outlast a restart of its node. */
 	if (code != CTL_OK && job.has_begun)
-		command_fail(ctl, code,
-			     "the export is not complete; to continue, run it again with "
-			     "--from-partition %" PRIu32 ", and append the output",
-			     listing->partition);
+		code = fail_with_advice(ctl, &job, listing->partition);
 	if (code == CTL_OK || job.failed > 0)
 		progress_end(&job.progress, job.failed);
 	if (code == CTL_OK && job.progress.count == 0)

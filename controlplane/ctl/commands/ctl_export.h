@@ -15,6 +15,8 @@ struct export_job {
 
 	/* The outcome: */
 	bool has_begun;
+	/* A write has failed, so the output may end within a line. */
+	bool may_be_cut_off;
 	uint64_t failed; /* items of the last page that the data port did not give */
 };
 
