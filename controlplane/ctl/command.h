@@ -51,6 +51,7 @@ struct ctl {
 	struct client_playground_node playground; /* has the default addresses while one runs */
 	char found_server[NODE_ADDRESS_TEXT_SIZE]; /* as the admin address has told */
 	char chosen_admin[280]; /* 'admin' points here once one address of a list is chosen */
+	const char *admin_list; /* This is that list, or NULL. */
 	char derived_admin[1024]; /* the hosts of 'server', if the user has named only that */
 	bool may_find_playground;
 	bool is_server_checked; /* see addresses.h */

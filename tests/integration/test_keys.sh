@@ -165,6 +165,52 @@ test_a_list_is_whole_while_partitions_move() {
 	expect_equal "exported from both" "$(cat "$WORK/lines")" $KEYS
 }
 
+# three_full_nodes: each partition has two copies, and GODWIT_ADMIN names all nodes.
+three_full_nodes() {
+	local n
+	net_create a
+	socket_node 1 --set cluster.bootstrap=on --set cluster.copies=2
+	wait_until $READY_S_MAX logged a/1 'cluster: member '
+	for n in 2 3; do
+		socket_node $n --set cluster.join=127.0.0.1:7800 --set cluster.copies=2
+	done
+	wait_until 30 has_share n2
+	wait_until 30 has_share n3
+	wait_until 30 is_well a
+	export GODWIT_SERVER=127.0.0.1,127.0.0.2,127.0.0.3 GODWIT_ADMIN=127.0.0.1,127.0.0.2,127.0.0.3
+	seq -f '{"key":"a-key-that-soon-fills-a-pipe:%.0f","value":"v"}' $KEYS | ctl a import 2>"$WORK/output"
+}
+
+# after_first_line COMMAND...: passes its input on, and runs the command while the writer is held up.
+after_first_line() {
+	local line
+	read -r line
+	"$@" >&2
+	echo "$line"
+	cat
+}
+
+test_listings_outlast_a_node_that_hangs() {
+	local count
+	three_full_nodes
+	node_signal a/3 STOP
+	ctl a --timeout 30s count >"$WORK/count" &
+	count=$!
+	ctl a --timeout 30s export >"$WORK/items" 2>"$WORK/said" || fail "$(cat "$WORK/said")"
+	wait $count || fail "count"
+	expect_equal "counted" "$(cat "$WORK/count")" $KEYS
+	expect_equal "exported" "$(sort -u "$WORK/items" | wc -l)" $KEYS
+}
+
+test_a_listing_outlasts_the_node_that_it_asks() {
+	three_full_nodes
+	{ ctl a --timeout 30s keys 2>"$WORK/said" && touch "$WORK/is-complete"; } |
+		after_first_line node_signal a/1 KILL >"$WORK/keys"
+	test -e "$WORK/is-complete" || fail "$(cat "$WORK/said")"
+	expect_equal "listed" "$(sort -u "$WORK/keys" | wc -l)" $KEYS
+	expect_match "warning" "$(cat "$WORK/said")" 'goes on after a failure'
+}
+
 test_a_pattern_in_place_of_a_prefix_gets_a_hint() {
 	local command
 	net_create a

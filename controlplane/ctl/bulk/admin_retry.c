@@ -98,9 +98,7 @@ void admin_retry_turn(struct admin_retry *retry)
 
 bool admin_retry_is_unavailable(const struct admin_retry *retry)
 {
-	const int status = retry->members[retry->turn].status;
-
-	return status == 0 || status == 502 || status == 503 || status == 504;
+	return admin_is_unavailable(retry->members[retry->turn].status);
 }
 
 json_t *admin_retry_send(struct admin_retry *retry, const char *path, const json_t *request,

@@ -17,6 +17,8 @@
 #define WAIT_MS_MAX 30000u
 /* After so long another member is asked, because this one may be cut off. */
 #define TURN_MS 2000u
+/* A page that has failed is asked for again after this time. */
+static constexpr uint32_t PAUSE_MS = 200;
 
 /* An empty shell variable must not select all keys, and an option that has lost its value to one
  * must not become a prefix that selects none.
@@ -98,9 +100,103 @@ static void path_of(const struct key_listing *listing, char path[PATH_SIZE])
 		 listing->after[0] ? "&after=" : "", listing->after);
 }
 
+/* A place within a partition means nothing to another owner, or to one that has restarted. So the
+ * partition is listed from its start. A count starts anew, because a page does not tell how much of
+ * its sum is of which partition. Returns whether keys may come twice.
+ */
+static bool go_back(struct key_listing *listing)
+{
+	const char *slot = strchr(listing->after, '.');
+
+	if (!slot || strtoul(slot + 1, nullptr, 10) == 0)
+		return false;
+	listing->has_restarted = listing->form == KEY_LISTING_COUNT;
+	if (listing->has_restarted)
+		listing->after[0] = '\0';
+	else
+		key_listing_start_at(listing, listing->partition);
+	return true;
+}
+
+/* The search has taken the named node for its first member, and that may be another one now. */
+static void forget_owners(struct key_listing *listing)
+{
+	owner_search_destroy(listing->search);
+	listing->search = nullptr;
+	listing->owners = nullptr;
+	listing->has_searched = false;
+}
+
+/* Asks until the page comes. Only progress beyond the partition renews the patience, so a partition
+ * whose second page always fails is not listed without end.
+ */
+static enum ctl_exit ask_again(struct key_listing *listing, const char *path)
+{
+	struct ctl *ctl = listing->ctl;
+	enum ctl_exit code = CTL_OK;
+
+	if (listing->partition > listing->stalled_partition) {
+		listing->stalled_partition = listing->partition;
+		listing->stalled_ms = 0;
+	}
+	if (listing->stalled_ms >= ctl->timeout_ms)
+		return command_fail(ctl, CTL_ERROR,
+				    "partition %" PRIu32
+				    " fails again and again: godwitctl cluster "
+				    "check says what to do",
+				    listing->partition);
+	while (code == CTL_OK && !listing->page) {
+		if (command_is_interrupted())
+			return command_fail(ctl, CTL_ERROR, "interrupted by a signal");
+		ctl->pause(ctl, PAUSE_MS);
+		listing->stalled_ms += PAUSE_MS;
+		const uint64_t asked_ms = command_steady_ms();
+
+		code = admin_choose_again(ctl);
+		if (code == CTL_OK && listing->stalled_ms >= ctl->timeout_ms)
+			code = admin_get(ctl, path, &listing->page);
+		else if (code == CTL_OK)
+			code = admin_get_if_available(ctl, path, true, &listing->page);
+		listing->stalled_ms += command_steady_ms() - asked_ms;
+	}
+	return code;
+}
+
+static enum ctl_exit outlast_failover(struct key_listing *listing)
+{
+	const bool may_repeat = go_back(listing);
+	char path[PATH_SIZE];
+	enum ctl_exit code;
+
+	forget_owners(listing);
+	path_of(listing, path);
+	code = ask_again(listing, path);
+	if (code == CTL_OK && listing->has_begun && listing->form != KEY_LISTING_COUNT)
+		command_fail(listing->ctl, CTL_OK,
+			     "warning: the listing goes on after a failure at partition %" PRIu32
+			     "%s; godwitctl cluster check says whether the cluster has lost items",
+			     listing->partition,
+			     may_repeat ? ", whose keys are read again and may come twice" : "");
+	return code;
+}
+
+/* A node that has restarted, or another address of a list, may belong to another cluster. */
+static enum ctl_exit check_cluster(struct key_listing *listing)
+{
+	const char *id = json_string_value(json_object_get(listing->page, "cluster_id"));
+
+	if (id && !listing->cluster_id[0])
+		snprintf(listing->cluster_id, sizeof(listing->cluster_id), "%s", id);
+	if (!id || strcmp(id, listing->cluster_id) == 0)
+		return CTL_OK;
+	return command_fail(listing->ctl, CTL_ERROR, "%s now belongs to another cluster",
+			    listing->ctl->admin);
+}
+
 static enum ctl_exit get_page(struct key_listing *listing)
 {
 	char path[PATH_SIZE];
+	enum ctl_exit code;
 
 	path_of(listing, path);
 	if (listing->owners)
@@ -109,7 +205,10 @@ static enum ctl_exit get_page(struct key_listing *listing)
 		return CTL_OK;
 	if (listing->retry)
 		return admin_retry_get(listing->retry, path, &listing->page);
-	return admin_get(listing->ctl, path, &listing->page);
+	code = admin_get_if_available(listing->ctl, path, listing->has_begun, &listing->page);
+	if (code == CTL_OK && !listing->page)
+		code = outlast_failover(listing);
+	return code == CTL_OK ? check_cluster(listing) : code;
 }
 
 /* Only the owner adds its cluster's id to a page, so a node that owns all is asked nothing else. */
@@ -153,9 +252,11 @@ bool key_listing_next(struct key_listing *listing, enum ctl_exit *code)
 	if (*code != CTL_OK || listing->is_over)
 		return false;
 	listing->partition = (uint32_t)strtoul(listing->after, NULL, 10);
+	listing->has_restarted = false;
 	*code = get_page(listing);
 	if (*code != CTL_OK)
 		return false;
+	listing->has_begun = true;
 	next = json_string_value(json_object_get(listing->page, "next"));
 	listing->is_over = !next;
 	snprintf(listing->after, sizeof(listing->after), "%s", next ? next : "");

@@ -20,8 +20,11 @@ enum key_listing_form {
 struct key_listing {
 	json_t *page;       /* the present one */
 	uint32_t partition; /* that it is about, or that could not be listed */
+	/* A count has begun anew with the present page, so the earlier pages are void. */
+	bool has_restarted;
 
-	struct admin_retry *retry; /* NULL = the first failure ends the list */
+	/* Without this, only the named addresses are asked again, and only for --timeout. */
+	struct admin_retry *retry;
 	/* This is NULL until the members' addresses are known. */
 	struct owner_pages *owners;
 	/* Without 'retry', the first relayed page starts a search for those addresses. */
@@ -33,6 +36,12 @@ struct key_listing {
 	char after[64]; /* where the next page begins; "" = at the first key */
 	bool is_over;
 	uint32_t waited_ms; /* for this page */
+	bool has_begun;
+	/* The first page from an owner has told this. */
+	char cluster_id[32];
+	/* Failures have taken this time, and the listing has not got beyond this partition since. */
+	uint64_t stalled_ms;
+	uint32_t stalled_partition;
 };
 
 /* The arguments are a prefix or nothing. Close it whatever the outcome is. */

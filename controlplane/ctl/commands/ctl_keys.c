@@ -91,7 +91,10 @@ static enum ctl_exit run_keys(struct ctl *ctl, int argc, char **argv)
 	size_t count;
 	const enum ctl_exit code = visit_keys(ctl, argc, argv, list_key, &printer, &count);
 
-	if (code == CTL_OK && printer.left_out > 0)
+	if (code != CTL_OK && count > 0)
+		return command_fail(ctl, CTL_ERROR,
+				    "the list is not complete: it ends after %zu keys", count);
+	if (printer.left_out > 0)
 		return command_fail(ctl, CTL_ERROR,
 				    "the list lacks %zu of %zu keys, because they contain a line "
 				    "break; -o json lists all",
@@ -105,8 +108,11 @@ static enum ctl_exit run_count(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code = key_listing_open(&listing, ctl, argc, argv, KEY_LISTING_COUNT);
 	uint64_t count = 0;
 
-	while (key_listing_next(&listing, &code))
+	while (key_listing_next(&listing, &code)) {
+		if (listing.has_restarted)
+			count = 0;
 		count += json_integer_at(listing.page, "count");
+	}
 	key_listing_close(&listing);
 	if (code != CTL_OK)
 		return code;
@@ -134,6 +140,19 @@ struct largest {
 	struct large_key keys[LARGEST_MAX]; /* the largest first */
 };
 
+/* A listing repeats the keys of a partition that has changed its owner. */
+static bool has_key(const struct largest *largest, const struct key_entry *entry)
+{
+	for (size_t i = 0; i < largest->count; i++) {
+		const struct large_key *kept = &largest->keys[i];
+
+		if (kept->entry.key_size == entry->key_size &&
+		    memcmp(kept->key, entry->key, entry->key_size) == 0)
+			return true;
+	}
+	return false;
+}
+
 /* Keeps the key if it is among the largest so far. */
 static void note_size(void *context, const struct key_entry *entry, uint64_t now_ms)
 {
@@ -142,7 +161,7 @@ static void note_size(void *context, const struct key_entry *entry, uint64_t now
 
 	while (at > 0 && largest->keys[at - 1].entry.value_size < entry->value_size)
 		at--;
-	if (at == LARGEST_MAX)
+	if (at == LARGEST_MAX || has_key(largest, entry))
 		return;
 	largest->count += largest->count < LARGEST_MAX;
 	memmove(largest->keys + at + 1, largest->keys + at,

@@ -108,19 +108,125 @@ static void a_list_that_ends_early_is_a_failure(void)
 		  .reply = OWN KEY_A "\"next\": \"1.0.0.0\"}" },
 		{ .request = "GET /v1/keys?prefix=&packed=1&after=1.0.0.0",
 		  .status = 503,
-		  .reply = "{\"error\": {\"message\": \"its owner is dead\"}}" },
+		  .reply = "{\"error\": {\"message\": \"its owner is dead\"}}",
+		  .times = 2 },
 		{ 0 },
 	};
 	static const struct fake_step nothing[] = { { 0 } };
 	struct ctl_run run;
 
-	ctl_run_steps(&run, steps, CTL_WORDS("keys"));
+	ctl_run_steps(&run, steps, CTL_WORDS("--timeout", "200ms", "keys"));
 	CU_ASSERT_EQUAL(run.code, CTL_ERROR);
 	CU_ASSERT_STRING_EQUAL(run.out, "a\n");
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "its owner is dead"));
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, nothing, CTL_WORDS("keys", "a", "b"));
 	CU_ASSERT_EQUAL(run.code, CTL_USAGE);
+	ctl_run_fini(&run);
+}
+
+#define KEYS "GET /v1/keys?prefix=&packed=1"
+#define COUNT "GET /v1/keys?prefix=a&packed=1&count=1"
+
+static void a_list_whose_node_is_gone_says_that_it_is_not_complete(void)
+{
+	static const struct fake_step steps[] = {
+		{ .request = KEYS,
+		  .status = 200,
+		  .reply = OWN KEY_A "\"next\": \"1.0.0.0\"}",
+		  .answer = FAKE_GONE },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("keys"));
+	CU_ASSERT_EQUAL(run.code, CTL_ERROR);
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "not complete: it ends after 1 keys"));
+	ctl_run_fini(&run);
+}
+
+static void an_interrupted_partition_is_listed_from_its_start(void)
+{
+	static const struct fake_step steps[] = {
+		{ .request = KEYS, .status = 200, .reply = OWN KEY_A "\"next\": \"1.9.12.1\"}" },
+		{ .request = KEYS "&after=1.9.12.1", .status = 504, .reply = "{}" },
+		{ .request = KEYS "&after=1.0.0.0", .status = 503, .reply = "{}", .times = 3 },
+		{ .request = KEYS "&after=1.0.0.0",
+		  .status = 200,
+		  .reply = OWN KEY_A "\"next\": null}" },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("--timeout", "30s", "keys"));
+	CU_ASSERT_EQUAL(run.code, CTL_OK);
+	CU_ASSERT_STRING_EQUAL(run.out, "a\na\n");
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "partition 1, whose keys are read again"));
+	ctl_run_fini(&run);
+	ctl_run_steps(&run, steps, CTL_WORDS("--timeout", "30s", "-o", "json", "largest"));
+	CU_ASSERT_STRING_EQUAL(run.out, "{\"key\":\"a\",\"size\":1,\"ttl_ms\":null}\n");
+	ctl_run_fini(&run);
+}
+
+static void an_interrupted_count_counts_no_key_twice(void)
+{
+	static const struct fake_step steps[] = {
+		{ .request = COUNT,
+		  .status = 200,
+		  .reply = OWN "\"count\": 5, \"next\": \"1.9.12.1\"}" },
+		{ .request = COUNT "&after=1.9.12.1", .status = 503, .reply = "{}" },
+		{ .request = COUNT,
+		  .status = 200,
+		  .reply = OWN "\"count\": 6, \"next\": \"2.0.0.0\"}" },
+		{ .request = COUNT "&after=2.0.0.0", .status = 503, .reply = "{}" },
+		{ .request = COUNT "&after=2.0.0.0",
+		  .status = 200,
+		  .reply = OWN "\"count\": 1, \"next\": null}" },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("count", "a"));
+	CU_ASSERT_EQUAL(run.code, CTL_OK);
+	CU_ASSERT_STRING_EQUAL(run.out, "7\n");
+	ctl_run_fini(&run);
+}
+
+static void a_partition_is_not_listed_again_without_end(void)
+{
+	static const struct fake_step steps[] = {
+		{ .request = KEYS, .status = 200, .reply = OWN KEY_A "\"next\": \"1.9.12.1\"}" },
+		{ .request = KEYS "&after=1.9.12.1", .status = 503, .reply = "{}" },
+		{ .request = KEYS "&after=1.0.0.0",
+		  .status = 200,
+		  .reply = OWN KEY_A "\"next\": \"1.9.12.1\"}" },
+		{ .request = KEYS "&after=1.9.12.1", .status = 503, .reply = "{}" },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("--timeout", "200ms", "keys"));
+	CU_ASSERT_EQUAL(run.code, CTL_ERROR);
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "partition 1 fails again and again"));
+	ctl_run_fini(&run);
+}
+
+static void a_list_does_not_go_on_in_another_cluster(void)
+{
+	static const struct fake_step steps[] = {
+		{ .request = KEYS, .status = 200, .reply = OWN KEY_A "\"next\": \"1.0.0.0\"}" },
+		{ .request = KEYS "&after=1.0.0.0", .answer = FAKE_CLOSE },
+		{ .request = KEYS "&after=1.0.0.0",
+		  .status = 200,
+		  .reply = "{\"cluster_id\": \"2\", " KEY_A "\"next\": null}" },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("keys"));
+	CU_ASSERT_EQUAL(run.code, CTL_ERROR);
+	CU_ASSERT_STRING_EQUAL(run.out, "a\n");
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "another cluster"));
 	ctl_run_fini(&run);
 }
 
@@ -191,6 +297,11 @@ int main(void)
 		UNIT_TEST(a_page_that_is_cut_off_is_a_failure),
 		UNIT_TEST(counts_are_added_up),
 		UNIT_TEST(a_list_that_ends_early_is_a_failure),
+		UNIT_TEST(a_list_whose_node_is_gone_says_that_it_is_not_complete),
+		UNIT_TEST(an_interrupted_partition_is_listed_from_its_start),
+		UNIT_TEST(an_interrupted_count_counts_no_key_twice),
+		UNIT_TEST(a_partition_is_not_listed_again_without_end),
+		UNIT_TEST(a_list_does_not_go_on_in_another_cluster),
 		UNIT_TEST(an_empty_variable_selects_neither_all_keys_nor_none),
 		UNIT_TEST(a_prefix_that_looks_like_an_option_stands_behind_two_dashes),
 		UNIT_TEST(a_partition_that_nobody_serves_is_not_waited_for_without_end),
