@@ -138,7 +138,8 @@ static bool read_parameters(const struct evkeyvalq *parameters, struct wire_requ
 		if (op->opcode == WIRE_GET || op->opcode == WIRE_DELETE ||
 		    strcmp(parameter->key, "ttl_ms") != 0) {
 			admin_reply_error(reply, 400,
-					  "unknown parameter: only PUT takes one, ttl_ms");
+					  "unknown parameter: PUT takes only ttl_ms, in "
+					  "milliseconds, and GET and DELETE take none");
 			return false;
 		}
 		if (!set_ttl(parameter->value, "ttl_ms", op, reply))

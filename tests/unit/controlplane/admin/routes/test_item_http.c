@@ -178,7 +178,7 @@ static void what_cannot_be_asked_is_told(void)
 	} rows[] = {
 		{ { .method = ADMIN_GET, .body = "v" }, "a GET takes no body" },
 		{ { .method = ADMIN_GET, .query = "ttl_ms=1" }, "unknown parameter" },
-		{ { .method = ADMIN_PUT, .query = "ttl=1" }, "unknown parameter" },
+		{ { .method = ADMIN_PUT, .query = "ttl=1" }, "PUT takes only ttl_ms" },
 		{ { .method = ADMIN_PUT, .query = "ttl_ms=" }, "expected ttl_ms to be" },
 		{ { .method = ADMIN_PUT, .query = "ttl_ms=-1" }, "expected ttl_ms to be" },
 		{ { .method = ADMIN_PUT, .query = "ttl_ms=1s" }, "expected ttl_ms to be" },
