@@ -14,6 +14,8 @@
 #define SEQUENCE_LAST 0xffff0000u
 /* A sealed write is made only with a stamp of at most this age, so that it stays fresh for most of the longest time-out. */
 #define STAMP_AGE_US_MAX 5000000u
+/* Reads travel apart for this time, which is longer than the pause between two repetitions of a write. */
+#define PARTED_US 500000u
 
 /* ---- sessions by address ---- */
 
@@ -165,6 +167,7 @@ void client_session_enqueue(struct godwit *client, struct client_session *sessio
 	else
 		TAILQ_INSERT_TAIL(&session->queue, operation, list_link);
 	session->queue_count++;
+	session->queue_writes += operation->is_write;
 	session->queue_bytes += operation->wire_size;
 	if (client_operation_continues(operation))
 		client_hold_end(&client->hold);
@@ -185,6 +188,7 @@ void client_session_unqueue(struct client_session *session, struct client_operat
 		session->first_late = TAILQ_NEXT(operation, list_link);
 	TAILQ_REMOVE(&session->queue, operation, list_link);
 	session->queue_count--;
+	session->queue_writes -= operation->is_write;
 	session->queue_bytes -= operation->wire_size;
 	operation->session = NULL;
 }
@@ -249,13 +253,39 @@ static bool has_room(const struct godwit *client, const struct client_session *s
 		       client->socket.room;
 }
 
+/* Writes that the node holds may fill the window and the limit. One request of reads may then follow
+ * them, whose answer also shows that the node lives.
+ */
+static bool has_place_for_reads(const struct godwit *client, const struct client_session *session)
+{
+	const struct client_request *request;
+
+	if (!client_session_is_parted(session, client->now_us))
+		return false;
+	TAILQ_FOREACH (request, &client->outbox, link) {
+		if (request->session == session && !request->has_write)
+			return false;
+	}
+	TAILQ_FOREACH (request, &session->flight, link) {
+		if (!request->has_write)
+			return false;
+	}
+	return true;
+}
+
+static bool has_place(const struct client_session *session)
+{
+	return session->outstanding < session->overload.limit && has_window(session);
+}
+
 static bool can_send(const struct godwit *client, const struct client_session *session,
 		     const struct client_session *carrier)
 {
 	return carrier->state == CLIENT_SESSION_OPEN && session->queue_count &&
-	       carrier->outstanding < carrier->overload.limit && is_within_window(carrier) &&
-	       !is_worn(client, carrier) && has_window(carrier) && has_room(client, carrier) &&
-	       carrier->path.state != CLIENT_PATH_AWAITED &&
+	       (has_place(carrier) || (!TAILQ_FIRST(&session->queue)->is_write &&
+				       has_place_for_reads(client, carrier))) &&
+	       is_within_window(carrier) && !is_worn(client, carrier) &&
+	       has_room(client, carrier) && carrier->path.state != CLIENT_PATH_AWAITED &&
 	       (!TAILQ_FIRST(&session->queue)->is_write ||
 		client_session_may_write(client, session, carrier));
 }
@@ -310,10 +340,55 @@ static bool finds_excess(const struct godwit *client, const struct client_sessio
 	       !can_send(client, session, carrier);
 }
 
+void client_session_part_reads(const struct godwit *client, struct client_session *session)
+{
+	session->parted_until_us = client->now_us + PARTED_US;
+}
+
+/* Moves the timely writes, or else the reads, before the others. Both keep their order. More may be
+ * moved than one request takes, so an operation that was passed is not passed again behind those. The
+ * parts of a value and its publication stay in their places.
+ */
+static void put_first(struct client_session *session, bool is_write)
+{
+	const uint32_t count =
+		is_write ? session->queue_writes : session->queue_count - session->queue_writes;
+	const struct client_operation *const first = TAILQ_FIRST(&session->queue);
+	struct client_operation *other = nullptr, *next = TAILQ_FIRST(&session->queue);
+
+	for (uint32_t moved = 0;
+	     next != session->first_late && moved < MIN(count, WIRE_OP_COUNT_MAX);) {
+		struct client_operation *operation = next;
+
+		next = TAILQ_NEXT(operation, list_link);
+		moved += operation->is_write == is_write;
+		if (operation->is_write != is_write && !other) {
+			other = operation;
+			if (other->deadline_us < first->deadline_us)
+				return;
+		} else if (operation->is_write == is_write && other && !operation->is_alone) {
+			TAILQ_REMOVE(&session->queue, operation, list_link);
+			TAILQ_INSERT_BEFORE(other, operation, list_link);
+		}
+	}
+}
+
+/* The oldest operation decides whether the next request has writes or reads, unless it is a write that
+ * cannot be sent.
+ */
+static void let_reads_pass(const struct godwit *client, struct client_session *session,
+			   const struct client_session *carrier)
+{
+	if (session->queue_count > 0 && TAILQ_FIRST(&session->queue)->is_write &&
+	    !can_send(client, session, carrier) && has_place_for_reads(client, carrier))
+		put_first(session, false);
+}
+
 /* Makes one request, or ends one hopeless operation. Returns false if it can do neither. */
 static bool send_next(struct godwit *client, struct client_session *session,
 		      struct client_session *carrier)
 {
+	const bool is_parted = client_session_is_parted(carrier, client->now_us);
 	const bool has_excess = client->now_us < client->excess.until_us;
 	struct client_demand demand = { MAX(carrier->overload.expected_us,
 					    has_excess ? client->excess.expected_us : 0),
@@ -321,8 +396,12 @@ static bool send_next(struct godwit *client, struct client_session *session,
 	struct client_operation *first;
 
 	put_late_behind(client, session, demand);
+	if (is_parted)
+		let_reads_pass(client, session, carrier);
 	if (!can_send(client, session, carrier))
 		return false;
+	if (is_parted)
+		put_first(session, TAILQ_FIRST(&session->queue)->is_write);
 	first = TAILQ_FIRST(&session->queue);
 	if (first == session->first_late)
 		demand.margin = has_excess ? CLIENT_MARGIN_EXCESS : CLIENT_MARGIN_LATE;
@@ -354,6 +433,11 @@ void client_session_fill(struct godwit *client, struct client_session *session, 
 	struct client_session *carrier = client_session_carrier(client, session);
 
 	probe(client, session, carrier);
+	/* The bytes of a mixed queue do not tell whether its reads or its writes fill a request. */
+	if (only_full && client_session_is_parted(carrier, client->now_us)) {
+		let_reads_pass(client, session, carrier);
+		return;
+	}
 	while (session->queue_count > 0 && (!only_full || fills_request(session, carrier))) {
 		if (!send_next(client, session, carrier))
 			return;

@@ -105,12 +105,15 @@ struct client_session {
 	struct client_series series;
 	/* A long request or reply last arrived at this time. */
 	uint64_t long_passed_us;
+	/* Reads and writes share no request until this time: see client_session_part_reads(). */
+	uint64_t parted_until_us;
 	uint64_t short_until_us; /* see client_segment_suspect(); 0 = datagrams may be long */
 
 	struct client_operation_list queue; /* not yet in a datagram */
 	/* The queue ends with its late operations, from this one on. NULL means that it has none. */
 	struct client_operation *first_late;
 	uint32_t queue_count;
+	uint32_t queue_writes; /* of those */
 	uint32_t queue_bytes;
 	uint32_t uploads; /* whose turn has come */
 
@@ -168,6 +171,18 @@ struct client_session *client_session_carrier(const struct godwit *client,
  */
 bool client_session_may_write(const struct godwit *client, const struct client_session *session,
 			      const struct client_session *carrier);
+
+/* Notes that a request with a write got no answer. A node holds such a reply while the write's replica
+ * is silent, so for a while the session's reads travel apart from its writes, and may pass them.
+ */
+void client_session_part_reads(const struct godwit *client, struct client_session *session);
+
+/* A lowered limit shows that the node has a queue instead, which further datagrams would lengthen. */
+static inline bool client_session_is_parted(const struct client_session *session, uint64_t now_us)
+{
+	return now_us < session->parted_until_us &&
+	       session->overload.limit == session->overload.limit_max;
+}
 
 /* Queues 'operation', which is nowhere else; before all others. */
 void client_session_enqueue_first(struct godwit *client, struct client_session *session,

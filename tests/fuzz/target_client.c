@@ -139,14 +139,17 @@ static void check_session(const struct client_session *session)
 	const struct client_operation *operation;
 	uint32_t count = 0;
 	uint32_t bytes = 0;
+	uint32_t writes = 0;
 
 	TAILQ_FOREACH(operation, &session->queue, list_link)
 	{
 		FUZZ_CHECK(operation->session == session);
 		count++;
 		bytes += operation->wire_size;
+		writes += operation->is_write;
 	}
 	FUZZ_CHECK(count == session->queue_count && bytes == session->queue_bytes);
+	FUZZ_CHECK(writes == session->queue_writes);
 	FUZZ_CHECK(session->outstanding <= CLIENT_SPAN_MAX);
 	FUZZ_CHECK(session->next_sequence - session->oldest_sequence <= CLIENT_SPAN_MAX ||
 		   session->outstanding == 0);
