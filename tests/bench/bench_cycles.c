@@ -393,7 +393,7 @@ static void count_instructions(struct subject *subject, uint32_t slices)
 #define HASHED_KEYS (512u * HASHED_WORKERS)
 #define HASHED_ROUND_OPS (HASHED_WORKERS * BENCH_BURST)
 
-/* One thread gives each worker a turn, with a full burst for random workers. The linker puts the next three functions in place of the port. */
+/* One thread gives each worker a turn, with a full burst for random workers. The linker puts the next two functions in place of the port. */
 static struct {
 	struct bench_node workers[HASHED_WORKERS];
 	struct rte_mempool *pool;
@@ -405,7 +405,6 @@ static struct {
 
 __typeof__(port_datagrams_receive) __wrap_port_datagrams_receive;
 __typeof__(port_datagrams_transmit) __wrap_port_datagrams_transmit;
-__typeof__(port_datagrams_take_refused) __wrap_port_datagrams_take_refused;
 
 uint16_t __wrap_port_datagrams_receive(struct port_datagrams *datagrams __rte_unused,
 				       uint16_t queue __rte_unused, struct rte_mbuf **mbufs,
@@ -424,13 +423,6 @@ uint16_t __wrap_port_datagrams_transmit(struct port_datagrams *datagrams __rte_u
 	memcpy(hashed.sent + hashed.sent_count, mbufs, count * sizeof(struct rte_mbuf *));
 	hashed.sent_count += count;
 	return count;
-}
-
-struct port_refused
-__wrap_port_datagrams_take_refused(struct port_datagrams *datagrams __rte_unused,
-				   uint16_t queue __rte_unused)
-{
-	return (struct port_refused){ 0 };
 }
 
 static void start_hashed(void)

@@ -57,8 +57,6 @@ uint16_t __wrap_port_datagrams_receive(struct port_datagrams *datagrams, uint16_
 				       struct rte_mbuf **mbufs, uint16_t count);
 uint16_t __wrap_port_datagrams_transmit(struct port_datagrams *datagrams, uint16_t queue,
 					struct rte_mbuf **mbufs, uint16_t count);
-struct port_refused __wrap_port_datagrams_take_refused(struct port_datagrams *datagrams,
-						       uint16_t queue);
 
 uint16_t __wrap_port_datagrams_receive(struct port_datagrams *datagrams, uint16_t queue,
 				       struct rte_mbuf **mbufs, uint16_t count)
@@ -88,14 +86,6 @@ uint16_t __wrap_port_datagrams_transmit(struct port_datagrams *datagrams, uint16
 	}
 	bench.answers += count;
 	return count;
-}
-
-struct port_refused __wrap_port_datagrams_take_refused(struct port_datagrams *datagrams,
-						       uint16_t queue)
-{
-	(void)datagrams;
-	(void)queue;
-	return (struct port_refused){ 0 };
 }
 
 /* ---- requests ---- */
