@@ -48,7 +48,12 @@ offers_no_iommu() {
 	[ -d "$SYSFS/module/vfio/parameters" ] || "$MODINFO" -F parm vfio 2>/dev/null | grep -q '^enable_unsafe_noiommu_mode'
 }
 
-# Loads the driver that hands a NIC to a program, and sets USER_DRIVER to its name.
+# Whether the NIC $1 lacks the legacy interrupt, as virtual functions do. uio_pci_generic has no other.
+lacks_legacy_interrupt() {
+	[ "$(read_file "$SYSFS/bus/pci/devices/$1/irq")" = 0 ]
+}
+
+# Loads the driver that hands the NIC $1 to a program, and sets USER_DRIVER to its name.
 load_user_driver() {
 	local unsafe=$SYSFS/module/vfio/parameters/enable_unsafe_noiommu_mode
 	USER_DRIVER=vfio-pci
@@ -57,6 +62,9 @@ intel_iommu=on or amd_iommu=on; or, if the NIC may write to all memory, use --no
 	if has_iommu || offers_no_iommu; then
 		run "$MODPROBE" vfio-pci || die 1 "cannot load the module vfio-pci: is it in this kernel?"
 		has_iommu || write_file Y "$unsafe" || die 1 "cannot switch on vfio without IOMMU: $unsafe cannot be written"
+	elif lacks_legacy_interrupt "$1" && "$MODINFO" -F name igb_uio 2>/dev/null | grep -qx igb_uio; then
+		USER_DRIVER=igb_uio
+		run "$MODPROBE" igb_uio || die 1 "cannot load the module igb_uio: dmesg may have the reason"
 	else
 		USER_DRIVER=uio_pci_generic
 		run "$MODPROBE" uio_pci_generic ||
@@ -81,10 +89,11 @@ check_not_under_netvsc() {
 function of Azure or Hyper-V, which gets only part of the traffic: bind nothing, and set data.port.kind=af_xdp and data.port.xdp=generic"
 }
 
-warn_of_ena() {
-	[ "$USER_DRIVER" = uio_pci_generic ] && [ "$(read_file "$SYSFS/bus/pci/devices/$1/vendor")" = 0x1d0f ] || return 0
-	echo "godwit-setup: $1 is an Amazon ENA, which gets no interrupts from uio_pci_generic: godwitd needs the DPDK of Debian 13 and \
-data.port.args=control_path_poll_interval=1000; data.port.kind=af_xdp needs no binding" >&2
+# Only the NIC's driver in godwitd can tell whether it works without interrupts.
+warn_of_missing_interrupts() {
+	[ "$USER_DRIVER" = uio_pci_generic ] && lacks_legacy_interrupt "$1" || return 0
+	echo "godwit-setup: $1 gets no interrupts from uio_pci_generic, so godwitd may refuse it: install dpdk-kmods-dkms, then unbind \
+and bind it again; data.port.kind=af_xdp needs no binding" >&2
 }
 
 bind_device() {
@@ -100,8 +109,8 @@ bind_device() {
 	! is_shared_driver "$driver" || die 1 "$1 needs no binding: godwitd uses it together with its kernel driver, \
 $driver; start it with --set data.port.kind=pci --set data.port.device=$1"
 	check_not_needed "$1"
-	load_user_driver
-	warn_of_ena "$1"
+	load_user_driver "$1"
+	warn_of_missing_interrupts "$1"
 	check_siblings "$1"
 	run mkdir -p "$STATE"
 	write_file "$driver" "$STATE/$1.driver" || die 1 "cannot write $STATE/$1.driver"

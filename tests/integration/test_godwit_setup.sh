@@ -151,8 +151,19 @@ test_without_vfio_for_it_another_driver_is_used() {
 	expect_equal "bind" "$("$SETUP" --no-iommu bind 0000:02:00.0)" "0000:02:00.0 bound to uio_pci_generic (was i40e)"
 	expect_match "status" "$("$SETUP" status)" 'IOMMU +off'
 	expect_equal "unbind" "$("$SETUP" unbind 0000:02:00.0)" "0000:02:00.0 given back to i40e"
-	echo 0x1d0f >"$SYS/bus/pci/devices/0000:02:00.0/vendor"
-	expect_match "ENA" "$("$SETUP" --no-iommu bind 0000:02:00.0 2>&1)" 'Amazon ENA.*control_path_poll_interval'
+}
+
+test_a_virtual_function_gets_a_driver_with_interrupts_if_there_is_one() {
+	machine
+	rmdir "$SYS/kernel/iommu_groups/0"
+	rm -r "$SYS/module/vfio"
+	echo 0 >"$SYS/bus/pci/devices/0000:02:00.0/irq"
+	echo 11 >"$SYS/bus/pci/devices/0000:03:00.0/irq"
+	expect_match "warning" "$("$SETUP" --no-iommu bind 0000:02:00.0 2>&1)" 'no interrupts from uio_pci_generic.*dpdk-kmods-dkms.*af_xdp'
+	"$SETUP" unbind 0000:02:00.0 >/dev/null
+	tool modinfo '[ "$*" != "-F name igb_uio" ] || echo igb_uio'
+	expect_equal "bind" "$("$SETUP" --no-iommu bind 0000:02:00.0 2>&1)" "0000:02:00.0 bound to igb_uio (was i40e)"
+	expect_equal "another card" "$("$SETUP" --no-iommu bind 0000:03:00.0 2>&1)" "0000:03:00.0 bound to uio_pci_generic (was virtio-pci)"
 }
 
 test_a_virtual_function_of_azure_is_not_bound() {
