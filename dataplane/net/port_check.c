@@ -6,8 +6,10 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <net/if.h>
+#include <rte_kvargs.h>
 #include <rte_version.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -245,6 +247,22 @@ static int check_vfio(const char *address, const struct port_pci *pci,
 	return check_group(address, pci, failure);
 }
 
+/* Returns whether data.port.args gives 'key' a number other than 0. The last one counts. */
+static bool has_argument_on(const struct port_options *options, const char *key)
+{
+	struct rte_kvargs *arguments = rte_kvargs_parse(options->device_args, nullptr);
+	bool is_on = false;
+
+	for (unsigned i = 0; arguments && i < arguments->count; i++) {
+		const struct rte_kvargs_pair *pair = &arguments->pairs[i];
+
+		if (pair->value && strcmp(pair->key, key) == 0)
+			is_on = strtol(pair->value, nullptr, 0) != 0;
+	}
+	rte_kvargs_free(arguments);
+	return is_on;
+}
+
 /* Refuses an Amazon ENA card on uio_pci_generic, which gives it no interrupts, unless its driver is
  * told to poll.
  */
@@ -253,8 +271,8 @@ static int check_uio(const struct port_options *options, const struct port_pci *
 {
 	const bool can_poll = RTE_VERSION >= RTE_VERSION_NUM(24, 3, 0, 0);
 
-	if (!pci->is_ena || strcmp(pci->driver, "uio_pci_generic") != 0 ||
-	    (can_poll && strstr(options->device_args, "control_path_poll_interval=")))
+	if (!pci->is_ena || !pci->lacks_interrupts ||
+	    (can_poll && has_argument_on(options, "control_path_poll_interval")))
 		return 0;
 	return failure_set(failure, -ENOTSUP,
 			   "%s is an Amazon ENA, which gets no interrupts from uio_pci_generic: it "
@@ -269,6 +287,12 @@ static int check_pci(const struct port_options *options, const struct failure *f
 	const char *address = options->device;
 	struct port_pci pci;
 
+	if (has_argument_on(options, "mprq_en"))
+		return failure_set(
+			failure, -EINVAL,
+			"with mprq_en, the card puts several packets into one buffer, and "
+			"the node's replies would overwrite them: remove it from "
+			"data.port.args");
 	if (!port_pci_read(&pci, "", address))
 		return failure_set(failure, -ENODEV,
 				   "no PCI device %s: 'dpdk-devbind.py --status' lists all "

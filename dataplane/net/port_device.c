@@ -213,8 +213,19 @@ static int describe_vhost(const struct describe *d)
 
 static int describe_pci(const struct describe *d)
 {
+	struct port_pci pci;
+
 	if (port_pci_is_vhost(d->options))
 		return describe_vhost(d);
+	/* An ENA has passed port_check() only if its driver polls. Other drivers may poll by
+	 * themselves, as iavf does for some hosts, so they get their chance.
+	 */
+	port_pci_read(&pci, "", d->options->device);
+	d->device->lacks_interrupts = pci.lacks_interrupts && !pci.is_ena;
+	if (d->device->lacks_interrupts)
+		RTE_LOG(WARNING, USER2,
+			"the driver of %s may miss a reset; " PORT_DEVICE_INTERRUPTS_ADVICE "\n",
+			d->options->device);
 	d->device->bus = "pci";
 	d->device->has_mac = true;
 	snprintf(d->device->name, sizeof(d->device->name), "%s", d->options->device);

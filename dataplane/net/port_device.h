@@ -9,6 +9,11 @@
 #include "dataplane/net/host/failure.h"
 #include "dataplane/net/port.h"
 
+/* This goes with each failure of a card that lacks interrupts, because drivers do not name that cause. */
+#define PORT_DEVICE_INTERRUPTS_ADVICE                                                              \
+	"the card gets no interrupts from uio_pci_generic: install dpdk-kmods-dkms and bind it "   \
+	"again, or unbind it and set data.port.kind=af_xdp"
+
 /* How to hot-plug a device. */
 struct port_device {
 	const char *bus;                /* "vdev" or "pci" */
@@ -17,6 +22,7 @@ struct port_device {
 	bool is_per_queue; /* each queue is a device of its own, told apart by the argument 'id' */
 	bool rx_partial_checksums; /* see struct port */
 	bool has_mac; /* false: its address is the kernel's own or random; ours is made from the IPv4 address */
+	bool lacks_interrupts; /* Its driver expects them, and may fail or miss a reset. */
 	uint16_t mtu; /* of the kernel's interface; 0 = unknown */
 	uint16_t queues_max; /* that its driver can stand; 0 = as many as it says */
 };

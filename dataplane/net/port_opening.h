@@ -16,8 +16,12 @@ struct port_opening {
 	struct port_needs needs;
 	const struct failure *failure;
 	struct port_device device;
-	/* This describes the first DPDK device. The others are like it. */
+	/* This describes the first DPDK device. The others are like it. Drivers change it when they
+	 * are configured or reset, so port_setup_configure() asks again.
+	 */
 	struct rte_eth_dev_info info;
+	/* The devices were last configured with these settings. */
+	struct rte_eth_conf conf;
 	uint16_t queues_per_device;
 	/* The device is set to this MTU. It exceeds the port's if the kernel's interface had a
 	 * larger one.

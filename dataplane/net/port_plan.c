@@ -6,6 +6,7 @@
 
 #include <rte_bitops.h>
 #include <rte_ether.h>
+#include <rte_version.h>
 #include <string.h>
 
 #include "dataplane/net/port.h"
@@ -42,6 +43,10 @@ struct driver_facts {
 	 * full, and that ring may have only this many entries, whatever is asked for.
 	 */
 	uint32_t lazy_ring_size;
+	/* Unless this is 0, the card fills only this many bytes of a buffer. From DPDK 23.11 on,
+	 * the driver is asked instead.
+	 */
+	uint32_t buffer_size_max;
 };
 
 static const struct driver_facts driver_facts[] = {
@@ -49,6 +54,7 @@ static const struct driver_facts driver_facts[] = {
 	 * old cards have no second one.
 	 */
 	{ .name = "net_e1000_em", .queues_max = 1, .buffers_by_power_of_2 = true },
+	{ .name = "net_gve", .buffer_size_max = 4096 },
 	{ .name = "net_vmxnet3", .has_two_receive_rings = true },
 	{ .name = "net_virtio", .lazy_ring_size = 256 }, /* This is QEMU's default size. */
 	{ .name = "net_virtio_user", .lazy_ring_size = UINT16_MAX },
@@ -89,15 +95,6 @@ uint16_t port_plan_fewer_queues(uint16_t queues)
 
 /* ---- sizes ---- */
 
-uint16_t port_plan_mtu_max(const struct rte_eth_dev_info *info)
-{
-	uint32_t mtu = info->max_mtu;
-
-	if (info->max_rx_pktlen > FRAME_OVERHEAD && (mtu == 0 || mtu == UINT16_MAX))
-		mtu = info->max_rx_pktlen - FRAME_OVERHEAD;
-	return (uint16_t)RTE_MIN(mtu, PORT_MTU_MAX);
-}
-
 /* Returns what the driver adds to an MTU, as ethdev reckons it. Virtio's is more than two VLAN
  * tags.
  */
@@ -112,6 +109,29 @@ static uint32_t frame_overhead(const struct rte_eth_dev_info *info)
 	 */
 	return overhead > 2 * FRAME_OVERHEAD_TAGGED ? FRAME_OVERHEAD_TAGGED
 						    : RTE_MAX(overhead, FRAME_OVERHEAD_TAGGED);
+}
+
+/* Returns the most bytes that the card puts into one buffer, or 0 if that is unknown. */
+static uint32_t buffer_size_max(const struct rte_eth_dev_info *info)
+{
+#if RTE_VERSION >= RTE_VERSION_NUM(23, 11, 0, 0)
+	return info->max_rx_bufsize;
+#else
+	return facts_of(info)->buffer_size_max;
+#endif
+}
+
+uint16_t port_plan_mtu_max(const struct rte_eth_dev_info *info)
+{
+	const uint32_t overhead = frame_overhead(info);
+	uint32_t mtu = info->max_mtu;
+
+	if (info->max_rx_pktlen > FRAME_OVERHEAD && (mtu == 0 || mtu == UINT16_MAX))
+		mtu = info->max_rx_pktlen - FRAME_OVERHEAD;
+	/* A larger frame would arrive in several buffers, and workers drop such frames. */
+	if (buffer_size_max(info) > overhead)
+		mtu = RTE_MIN(mtu, buffer_size_max(info) - overhead);
+	return (uint16_t)RTE_MIN(mtu, PORT_MTU_MAX);
 }
 
 uint32_t port_plan_buffer_size(const struct rte_eth_dev_info *info, uint16_t mtu)
@@ -169,7 +189,9 @@ struct rte_eth_rxconf port_plan_rx_conf(const struct rte_eth_dev_info *info, uin
 {
 	struct rte_eth_rxconf conf = info->default_rxconf;
 
-	conf.rx_drop_en = queues > 1;
+	/* A driver whose default is to drop may refuse anything else (sfc). */
+	if (queues > 1)
+		conf.rx_drop_en = 1;
 	return conf;
 }
 

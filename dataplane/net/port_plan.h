@@ -18,7 +18,7 @@ uint16_t port_plan_queues(const struct rte_eth_dev_info *info, uint16_t wanted);
 /* Returns how many queues to try after the device has refused 'queues', or 0 to give up. */
 uint16_t port_plan_fewer_queues(uint16_t queues);
 
-/* Returns the bytes of IP packet that the device can carry, PORT_MTU_MAX at most. */
+/* Returns the bytes of IP packet that the device can receive in one buffer, PORT_MTU_MAX at most. */
 uint16_t port_plan_mtu_max(const struct rte_eth_dev_info *info);
 
 /* Returns the bytes that a packet buffer needs behind its headroom, so that a frame with an IP
@@ -44,8 +44,8 @@ uint32_t port_plan_buffers(const struct rte_eth_dev_info *info, const struct por
 struct rte_eth_conf port_plan_conf(const struct rte_eth_dev_info *info, uint16_t queues,
 				   uint16_t mtu);
 
-/* Returns the settings for rte_eth_rx_queue_setup(). A full queue drops frames, so that a stalled
- * worker does not stop the others' reception.
+/* Returns the settings for rte_eth_rx_queue_setup(). With several queues, a full one drops frames,
+ * so that a stalled worker does not stop the others' reception. All else is the driver's default.
  */
 struct rte_eth_rxconf port_plan_rx_conf(const struct rte_eth_dev_info *info, uint16_t queues);
 

@@ -9,6 +9,14 @@
 
 #include "dataplane/net/host/port_driver.h"
 
+/* After the first of these a card is reset. After the others it is closed and opened anew. */
+static const enum rte_eth_event_type events[] = {
+	RTE_ETH_EVENT_INTR_RESET,
+	RTE_ETH_EVENT_INTR_RMV,
+	/* A driver that recovers its card by itself (bnxt, hns3) has given up. */
+	RTE_ETH_EVENT_RECOVERY_FAILED,
+};
+
 bool port_reset_close_queues(struct port *port)
 {
 	__atomic_store_n(&port->open_queues, 0, __ATOMIC_SEQ_CST);
@@ -24,7 +32,7 @@ static int on_reset(uint16_t id, enum rte_eth_event_type event, void *context, v
 
 	(void)id;
 	(void)result;
-	if (event == RTE_ETH_EVENT_INTR_RMV)
+	if (event != RTE_ETH_EVENT_INTR_RESET)
 		__atomic_store_n(&port->is_removed, true, __ATOMIC_RELAXED);
 	__atomic_store_n(&port->needs_restart, true, __ATOMIC_SEQ_CST);
 	port_reset_close_queues(port);
@@ -57,17 +65,14 @@ void port_reset_watch(struct port *port)
 	if (port->kind != PORT_PCI)
 		return;
 	find_timers(port);
-	rte_eth_dev_callback_register(port->device_ids[0], RTE_ETH_EVENT_INTR_RESET, on_reset,
-				      port);
-	rte_eth_dev_callback_register(port->device_ids[0], RTE_ETH_EVENT_INTR_RMV, on_reset, port);
+	for (size_t i = 0; i < RTE_DIM(events); i++)
+		rte_eth_dev_callback_register(port->device_ids[0], events[i], on_reset, port);
 }
 
 void port_reset_unwatch(struct port *port)
 {
 	if (port->kind != PORT_PCI || port->device_count == 0)
 		return;
-	rte_eth_dev_callback_unregister(port->device_ids[0], RTE_ETH_EVENT_INTR_RESET, on_reset,
-					port);
-	rte_eth_dev_callback_unregister(port->device_ids[0], RTE_ETH_EVENT_INTR_RMV, on_reset,
-					port);
+	for (size_t i = 0; i < RTE_DIM(events); i++)
+		rte_eth_dev_callback_unregister(port->device_ids[0], events[i], on_reset, port);
 }

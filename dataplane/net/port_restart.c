@@ -52,14 +52,17 @@ static int stop_device(struct port_opening *o)
 	result = rte_eth_dev_reset(id);
 	if (result == -ENOTSUP)
 		result = rte_eth_dev_stop(id);
-	return result < 0 ? port_setup_failed(o, result, "reset") : 0;
+	return result < 0 ? port_setup_failed(o, result, "reset") : port_setup_ask_driver(o);
 }
 
 int port_restart(struct port *port, char *error, size_t error_size)
 {
 	static int (*const steps[])(struct port_opening *) = {
-		pause_workers,     stop_device,      port_setup_check_adopted, port_setup_configure,
-		port_setup_queues, port_setup_start, port_setup_mac,           port_setup_steering,
+		pause_workers,        stop_device,
+		port_setup_configure, port_setup_check_adopted,
+		port_setup_queues,    port_setup_start,
+		port_setup_vlan,      port_setup_mac,
+		port_setup_steering,
 	};
 	const struct failure failure = { error, error_size };
 	int result = 0;

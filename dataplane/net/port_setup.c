@@ -46,8 +46,9 @@ int port_setup_failed(const struct port_opening *o, int result, const char *what
 	char reason[320];
 
 	port_reason(o->port->log.errors, reason, sizeof(reason));
-	return failure_set(o->failure, result, "cannot %s %s: %s", what, o->port->device,
-			   reason[0] ? reason : strerror(-result));
+	return failure_set(o->failure, result, "cannot %s %s: %s%s", what, o->port->device,
+			   reason[0] ? reason : strerror(-result),
+			   o->device.lacks_interrupts ? "; " PORT_DEVICE_INTERRUPTS_ADVICE : "");
 }
 
 static uint16_t min_u16(uint16_t a, uint16_t b)
@@ -141,37 +142,50 @@ static uint16_t queues_to_ask_for(const struct port_opening *o)
 	return o->device.queues_max ? min_u16(queues, o->device.queues_max) : queues;
 }
 
-static int configure_devices(const struct port_opening *o)
+int port_setup_ask_driver(struct port_opening *o)
+{
+	const int result = rte_eth_dev_info_get(o->port->device_ids[0], &o->info);
+
+	return result < 0 ? port_setup_failed(o, result, "read the limits of") : 0;
+}
+
+static int configure_devices(struct port_opening *o, uint16_t queues, bool filters_vlan)
 {
 	const struct port *port = o->port;
-	const struct rte_eth_conf conf = device_conf(o);
 	int result = 0;
 
+	lay_out_queues(o, queues);
+	o->conf = device_conf(o);
+	if (filters_vlan)
+		o->conf.rxmode.offloads |= o->info.rx_offload_capa & RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
 	for (uint16_t i = 0; i < port->device_count && result == 0; i++)
 		result = rte_eth_dev_configure(port->device_ids[i], o->queues_per_device,
-					       o->queues_per_device, &conf);
+					       o->queues_per_device, &o->conf);
 	return result;
 }
 
 /* Configures the devices. A card may refuse as many queues as it has announced. Fewer are tried
  * then, because workers without a queue get their packets from the others.
  */
-int port_setup_configure(struct port_opening *o)
+static int configure_port(struct port_opening *o, bool filters_vlan)
 {
-	struct port *port = o->port;
 	uint16_t queues = queues_to_ask_for(o);
-	int result;
+	int result = configure_devices(o, queues, filters_vlan);
 
-	lay_out_queues(o, queues);
-	result = configure_devices(o);
-	while (result < 0 && port->kind == PORT_PCI && (queues = port_plan_fewer_queues(queues))) {
-		lay_out_queues(o, queues);
-		result = configure_devices(o);
-	}
+	while (result < 0 && o->port->kind == PORT_PCI && (queues = port_plan_fewer_queues(queues)))
+		result = configure_devices(o, queues, filters_vlan);
 	if (result < 0)
 		return port_setup_failed(o, result, "configure");
-	o->rings = port_plan_rings(&o->info, ring_size_wanted(&o->options));
-	return 0;
+	/* Some limits exist only now. For example, bnxt sizes its RSS table by its queues. */
+	result = port_setup_ask_driver(o);
+	if (result == 0)
+		o->rings = port_plan_rings(&o->info, ring_size_wanted(&o->options));
+	return result;
+}
+
+int port_setup_configure(struct port_opening *o)
+{
+	return configure_port(o, o->port->vlan != 0);
 }
 
 /* Returns the bytes of one packet buffer, behind its headroom. */
@@ -215,6 +229,24 @@ uint64_t port_bytes_max(const struct port_options *options, uint32_t queues, uin
 	return bytes + queues * ring * PORT_PACKET_FRAME_SIZE;
 }
 
+static int explain_missing_buffers(const struct port_opening *o, uint32_t mbufs, uint32_t data_room)
+{
+	const uint32_t mib = (uint32_t)((uint64_t)mbufs * (data_room + 256u) >> 20);
+	const int node = o->port->kind == PORT_PCI ? rte_eth_dev_socket_id(o->port->device_ids[0])
+						   : SOCKET_ID_ANY;
+
+	if (node != SOCKET_ID_ANY && rte_eal_has_hugepages())
+		return failure_set(
+			o->failure, -ENOMEM,
+			"no memory for %u packet buffers (%u MB) on the card's NUMA node: "
+			"reserve more huge pages with 'godwit-setup --node %d hugepages N'",
+			mbufs, mib, node);
+	return failure_set(o->failure, -ENOMEM,
+			   "no memory for %u packet buffers (%u MB): give DPDK more (EAL "
+			   "argument -m) or huge pages",
+			   mbufs, mib);
+}
+
 int port_setup_pool(struct port_opening *o)
 {
 	struct port *port = o->port;
@@ -234,12 +266,7 @@ int port_setup_pool(struct port_opening *o)
 			(uint16_t)data_room, rte_eth_dev_socket_id(port->device_ids[0]));
 	if (!port->pool && port_setup_check_drivers(o) < 0)
 		return -ENODEV;
-	if (!port->pool)
-		return failure_set(o->failure, -ENOMEM,
-				   "no memory for %u packet buffers (%u MB): give DPDK more (EAL "
-				   "argument -m) or huge pages",
-				   mbufs, (uint32_t)((uint64_t)mbufs * (data_room + 256u) >> 20));
-	return 0;
+	return port->pool ? 0 : explain_missing_buffers(o, mbufs, data_room);
 }
 
 static int set_up_queue(const struct port_opening *o, const struct port_place *place)
@@ -301,7 +328,7 @@ void port_setup_choose_mac(const struct port_opening *o, const struct rte_ether_
 
 static bool fills_checksums(const struct port_opening *o)
 {
-	return (device_conf(o).txmode.offloads & RTE_ETH_TX_OFFLOAD_UDP_CKSUM) != 0;
+	return (o->conf.txmode.offloads & RTE_ETH_TX_OFFLOAD_UDP_CKSUM) != 0;
 }
 
 int port_setup_adopt(struct port_opening *o)
@@ -311,8 +338,7 @@ int port_setup_adopt(struct port_opening *o)
 
 	if (o->info.driver_name)
 		snprintf(port->driver, sizeof(port->driver), "%s", o->info.driver_name);
-	port->rx_checks_checksums =
-		(device_conf(o).rxmode.offloads & RTE_ETH_RX_OFFLOAD_UDP_CKSUM) != 0;
+	port->rx_checks_checksums = (o->conf.rxmode.offloads & RTE_ETH_RX_OFFLOAD_UDP_CKSUM) != 0;
 	port->tx_fills_checksums = fills_checksums(o);
 	rte_eth_macaddr_get(port->device_ids[0], &own);
 	port_setup_choose_mac(o, &own);
@@ -411,6 +437,37 @@ int port_setup_start(struct port_opening *o)
 	for (uint16_t i = 0; i < port->device_count && result == 0; i++)
 		result = start_device(o, port->device_ids[i]);
 	return result;
+}
+
+/* Sets a running card up again without its VLAN filter. Most cards then admit every VLAN. */
+static int restart_without_vlan_filter(struct port_opening *o)
+{
+	int result = rte_eth_dev_stop(o->port->device_ids[0]);
+
+	if (result < 0)
+		return port_setup_failed(o, result, "stop");
+	result = configure_port(o, false);
+	if (result == 0)
+		result = port_setup_queues(o);
+	return result == 0 ? port_setup_start(o) : result;
+}
+
+int port_setup_vlan(struct port_opening *o)
+{
+	const struct port *port = o->port;
+	int result;
+
+	if (!(o->conf.rxmode.offloads & RTE_ETH_RX_OFFLOAD_VLAN_FILTER))
+		return 0;
+	/* A refusal by virtio is positive. bnxt reports a filter that it already has. */
+	result = rte_eth_dev_vlan_filter(port->device_ids[0], port->vlan, 1);
+	if (result == 0 || result == -EEXIST)
+		return 0;
+	RTE_LOG(WARNING, USER2,
+		"%s refuses a filter for VLAN %u, and runs without one: if no client reaches the "
+		"node, let the card's host allow that VLAN\n",
+		port->device, port->vlan);
+	return restart_without_vlan_filter(o);
 }
 
 /* Sets an RSS key that sends each worker's UDP port to its own queue. With fewer queues than ports

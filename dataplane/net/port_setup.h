@@ -12,12 +12,18 @@
  */
 
 int port_setup_mtu(struct port_opening *o);
+/* Asks the driver for the first device's limits and offers, and keeps them in o->info. */
+int port_setup_ask_driver(struct port_opening *o);
 /* Configures the devices, and chooses the number of queues and the size of their rings. */
 int port_setup_configure(struct port_opening *o);
 int port_setup_pool(struct port_opening *o);
 int port_setup_queues(struct port_opening *o);
 /* Starts the devices, and sets their MTU if one is configured. */
 int port_setup_start(struct port_opening *o);
+/* Names the port's VLAN to a card that has a filter, because some drop all other tagged frames
+ * (virtio, ixgbevf). The card must run, or bnxt refuses. After a refusal it runs without the filter.
+ */
+int port_setup_vlan(struct port_opening *o);
 /* Chooses the port's MAC address: the one that was asked for, or 'own' of a NIC, or one made from
  * the IPv4 address.
  */

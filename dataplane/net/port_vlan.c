@@ -19,12 +19,19 @@ static bool has_tag(const struct rte_mbuf *mbuf, uint16_t vlan)
 	       (wire_get_u16(frame + PACKET_ETHERNET_SIZE) & VLAN_ID_MASK) == vlan;
 }
 
+/* The host of a virtual function may strip tags, although its driver was not asked to (iavf). */
+static bool has_lost_tag(const struct rte_mbuf *mbuf, uint16_t vlan)
+{
+	return (mbuf->ol_flags & RTE_MBUF_F_RX_VLAN_STRIPPED) &&
+	       (mbuf->vlan_tci & VLAN_ID_MASK) == vlan;
+}
+
 void port_vlan_strip(uint16_t vlan, struct rte_mbuf **mbufs, uint16_t count)
 {
 	for (uint16_t i = 0; i < count; i++) {
 		if (has_tag(mbufs[i], vlan))
 			rte_vlan_strip(mbufs[i]);
-		else
+		else if (!has_lost_tag(mbufs[i], vlan))
 			port_vlan_insert(0, &mbufs[i], 1);
 	}
 }

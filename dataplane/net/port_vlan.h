@@ -8,8 +8,8 @@
 #include <rte_mbuf.h>
 #include <stdint.h>
 
-/* Removes the tag of 'vlan' from frames. Every other frame has a tag afterwards, so the worker
- * drops it and counts DROP_VLAN.
+/* Removes the tag of 'vlan' from frames, unless the card has done so. Every other frame has a tag
+ * afterwards, so the worker drops it and counts DROP_VLAN.
  */
 void port_vlan_strip(uint16_t vlan, struct rte_mbuf **mbufs, uint16_t count);
 

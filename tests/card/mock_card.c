@@ -15,6 +15,7 @@
 #include <rte_flow.h>
 #include <rte_thash.h>
 #include <rte_timer.h>
+#include <rte_version.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -26,6 +27,7 @@
 #define KEY_SIZE 40
 #define TABLE_SIZE 128
 #define POLL_US 20000
+#define SMALL_BUFFER_SIZE 4096
 
 enum quirk {
 	COUNTS_16,
@@ -47,7 +49,16 @@ enum quirk {
 	SILENT_RESET,
 	MTU_BY_CALL,
 	CHECKSUMS,
-	KERNEL_MTU
+	KERNEL_MTU,
+	ALWAYS_DROPS,
+	LATE_TABLE,
+	NEEDS_VLAN,
+	REFUSES_VLAN,
+	STRIPS_TAGS,
+	SMALL_BUFFERS,
+	NEEDS_INTERRUPTS,
+	GIVES_UP,
+	ONE_QUEUE,
 };
 
 static const char *const quirk_names[] = {
@@ -71,6 +82,15 @@ static const char *const quirk_names[] = {
 	[SILENT_RESET] = "silent_reset",     /* iavf may reset by itself, which ends this. */
 	[MTU_BY_CALL] = "mtu_by_call",       /* ena, gve and mlx4 ignore a configured MTU. */
 	[KERNEL_MTU] = "kernel_mtu",         /* mlx5 has the MTU of the kernel's interface. */
+	[ALWAYS_DROPS] = "always_drops",     /* sfc refuses a queue that does not drop when full. */
+	[LATE_TABLE] = "late_table",         /* bnxt has no RSS table until it is configured. */
+	[NEEDS_VLAN] = "needs_vlan",         /* virtio drops the VLANs that it was not told of. */
+	[REFUSES_VLAN] = "refuses_vlan",     /* A host may refuse a filter that iavf offers. */
+	[STRIPS_TAGS] = "strips_tags",       /* The host of iavf may strip tags unasked. */
+	[SMALL_BUFFERS] = "small_buffers",   /* gve splits frames over 4 KiB. */
+	[NEEDS_INTERRUPTS] = "needs_interrupts", /* iavf waits for one after each command. */
+	[GIVES_UP] = "gives_up",                 /* hns3 fails to recover. Closing it ends this. */
+	[ONE_QUEUE] = "one_queue",               /* A host may grant fewer queues after a reset. */
 };
 
 static struct {
@@ -93,6 +113,13 @@ static struct {
 	/* The node was told of a reset or a removal, and must not poll until the next start. */
 	bool is_told;
 	bool is_started;
+	bool offers_one_queue; /* This changes only with a reset. */
+	bool has_vlan_filter;  /* The node has asked for the filter. */
+	bool drops_other_vlans;
+	bool strips_tags;
+	bool has_small_buffers;
+	bool shares_buffers; /* This is what mprq_en makes of mlx5. */
+	uint16_t vlan;       /* The node has named this one to the filter. */
 	uint16_t mtu;
 	struct rte_timer watchdog;
 	rte_eth_dev_cb_fn listeners[RTE_ETH_EVENT_MAX];
@@ -156,9 +183,11 @@ static void look_for_fault(struct rte_timer *timer __rte_unused, void *context _
 
 static void look_for_removal(void *context)
 {
-	card.is_removed = has(REMOVED);
+	card.is_removed = has(REMOVED) || has(GIVES_UP);
 	if (!card.is_removed) {
 		rte_eal_alarm_set(POLL_US, look_for_removal, context);
+	} else if (unlinkat(card.folder, quirk_names[GIVES_UP], 0) == 0) {
+		tell(RTE_ETH_EVENT_RECOVERY_FAILED);
 	} else if (card.tells_removal) {
 		tell(RTE_ETH_EVENT_INTR_RMV);
 		leave_note("told_removal");
@@ -195,6 +224,39 @@ static bool accepts(const uint8_t *frame)
 	       ((frame[0] & 1) || memcmp(frame, &card.mac, sizeof(card.mac)) == 0);
 }
 
+/* Reads a queue's next frame into 'mbuf', or returns false. The kernel has removed the frame's tag, which goes to vlan_tci. */
+static bool read_frame(uint16_t queue, struct rte_mbuf *mbuf)
+{
+	alignas(struct cmsghdr) char notes[CMSG_SPACE(sizeof(struct tpacket_auxdata))];
+	struct iovec room = { rte_pktmbuf_mtod(mbuf, void *), mbuf->buf_len - mbuf->data_off };
+	struct msghdr message = { .msg_iov = &room,
+				  .msg_iovlen = 1,
+				  .msg_control = notes,
+				  .msg_controllen = sizeof(notes) };
+	const ssize_t size = recvmsg(card.sockets[queue], &message, MSG_DONTWAIT);
+	struct tpacket_auxdata about;
+
+	if (size < 0)
+		return false;
+	memcpy(&about, CMSG_DATA((struct cmsghdr *)notes), sizeof(about));
+	mbuf->pkt_len = mbuf->data_len = (uint16_t)size;
+	mbuf->vlan_tci = about.tp_vlan_tci;
+	return true;
+}
+
+/* A frame that gve would split is left out, because the node drops it anyway. */
+static bool is_for_queue(const struct rte_mbuf *mbuf, uint16_t queue)
+{
+	const uint8_t *frame = rte_pktmbuf_mtod(mbuf, const uint8_t *);
+
+	if (mbuf->vlan_tci && card.drops_other_vlans && (mbuf->vlan_tci & 0xfff) != card.vlan)
+		return false;
+	if (card.has_small_buffers && mbuf->data_len > SMALL_BUFFER_SIZE)
+		return false;
+	return accepts(frame) && mbuf->data_len <= card.mtu + RTE_ETHER_HDR_LEN + RTE_VLAN_HLEN &&
+	       queue_of(frame) == queue;
+}
+
 /* The null driver has filled 'mbufs' with empty buffers. */
 static uint16_t receive(uint16_t id __rte_unused, uint16_t queue, struct rte_mbuf **mbufs,
 			uint16_t count, uint16_t room __rte_unused, void *context __rte_unused)
@@ -203,18 +265,18 @@ static uint16_t receive(uint16_t id __rte_unused, uint16_t queue, struct rte_mbu
 
 	if (card.is_told)
 		leave_note("polled_into_reset");
-	while (received < count) {
+	if (card.shares_buffers)
+		leave_note("polled_shared_buffers");
+	while (received < count && read_frame(queue, mbufs[received])) {
 		struct rte_mbuf *mbuf = mbufs[received];
-		uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
-		ssize_t size = recv(card.sockets[queue], frame, mbuf->buf_len - mbuf->data_off,
-				    MSG_DONTWAIT);
 
-		if (size < 0)
-			break;
-		mbuf->pkt_len = mbuf->data_len = (uint16_t)size;
-		if (accepts(frame) && size <= card.mtu + RTE_ETHER_HDR_LEN + RTE_VLAN_HLEN &&
-		    queue_of(frame) == queue)
-			received++;
+		if (!is_for_queue(mbuf, queue))
+			continue;
+		if (mbuf->vlan_tci && card.strips_tags)
+			mbuf->ol_flags |= RTE_MBUF_F_RX_VLAN | RTE_MBUF_F_RX_VLAN_STRIPPED;
+		else if (mbuf->vlan_tci)
+			rte_vlan_insert(&mbuf);
+		received++;
 	}
 	rte_pktmbuf_free_bulk(mbufs + received, count - received);
 	return received;
@@ -242,6 +304,7 @@ static void connect_queue(uint16_t queue)
 	int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
 
 	if (fd < 0 || setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &on, sizeof(on)) < 0 ||
+	    setsockopt(fd, SOL_PACKET, PACKET_AUXDATA, &on, sizeof(on)) < 0 ||
 	    bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
 		abort();
 	card.sockets[queue] = fd;
@@ -269,10 +332,11 @@ int rte_eal_init(int argc, char **argv)
 }
 
 int rte_eal_hotplug_add(const char *bus __rte_unused, const char *name __rte_unused,
-			const char *arguments __rte_unused)
+			const char *arguments)
 {
 	if (has(REMOVED))
 		return -ENODEV;
+	card.shares_buffers = strstr(arguments, "mprq_en=1") != nullptr;
 	take_mac_from_host();
 	look_for_removal(NULL);
 	memset(card.listeners, 0, sizeof(card.listeners));
@@ -289,10 +353,19 @@ int rte_eth_dev_info_get(uint16_t id, struct rte_eth_dev_info *info)
 	static const uint32_t flags = RTE_ETH_DEV_INTR_RMV;
 	int result = REAL(rte_eth_dev_info_get)(id, info);
 
-	info->driver_name = "net_mock";
+	info->driver_name = has(SMALL_BUFFERS) ? "net_gve" : "net_mock";
 	info->dev_flags = &flags;
 	info->hash_key_size = KEY_SIZE;
-	info->reta_size = TABLE_SIZE;
+	info->reta_size = has(LATE_TABLE) && card.queues == 0 ? 0 : TABLE_SIZE;
+	info->default_rxconf.rx_drop_en = has(ALWAYS_DROPS);
+	if (card.offers_one_queue)
+		info->max_rx_queues = 1;
+	if (has(NEEDS_VLAN) || has(REFUSES_VLAN))
+		info->rx_offload_capa |= RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
+#if RTE_VERSION >= RTE_VERSION_NUM(23, 11, 0, 0)
+	if (has(SMALL_BUFFERS))
+		info->max_rx_bufsize = SMALL_BUFFER_SIZE;
+#endif
 	info->if_index = has(KERNEL_MTU) ? if_nametoindex("card") : 0;
 	if (has(CHECKSUMS))
 		info->tx_offload_capa |=
@@ -347,14 +420,44 @@ int rte_eth_dev_configure(uint16_t id, uint16_t queues, uint16_t transmit_queues
 	card.is_mute = has(MUTE_QUEUES);
 	card.tells_removal = conf.intr_conf.rmv;
 	conf.intr_conf.rmv = 0;
+	card.has_vlan_filter = conf.rxmode.offloads & RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
+	card.drops_other_vlans = card.has_vlan_filter || has(NEEDS_VLAN);
+	card.vlan = 0;
+	card.strips_tags = has(STRIPS_TAGS);
+	card.has_small_buffers = has(SMALL_BUFFERS);
+	conf.rxmode.offloads &= ~RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
 	conf.txmode.offloads = 0;
 	rte_flow_flush(id, NULL);
 	return REAL(rte_eth_dev_configure)(id, queues, transmit_queues, &conf);
 }
 
+int rte_eth_rx_queue_setup(uint16_t id, uint16_t queue, uint16_t size, unsigned socket,
+			   const struct rte_eth_rxconf *conf, struct rte_mempool *pool)
+{
+	if (has(ALWAYS_DROPS) && conf && !conf->rx_drop_en)
+		return -EINVAL;
+	return REAL(rte_eth_rx_queue_setup)(id, queue, size, socket, conf, pool);
+}
+
+/* Like bnxt, the card takes a filter only while it runs. */
+int rte_eth_dev_vlan_filter(uint16_t id __rte_unused, uint16_t vlan, int is_on)
+{
+	if (!card.has_vlan_filter)
+		return -ENOSYS;
+	if (has(REFUSES_VLAN) || !card.is_started)
+		return -EIO;
+	card.vlan = is_on ? vlan : 0;
+	return 0;
+}
+
 /* Like ENA's, the timer belongs to the thread that starts the card. */
 int rte_eth_dev_start(uint16_t id)
 {
+	if (has(NEEDS_INTERRUPTS)) {
+		rte_log(RTE_LOG_ERR, RTE_LOGTYPE_EAL,
+			"iavf_execute_vf_cmd(): No response for cmd 6\n");
+		return -EIO;
+	}
 	for (uint16_t queue = 0; queue < card.queues; queue++) {
 		if (card.sockets[queue] == 0)
 			connect_queue(queue);
@@ -372,6 +475,7 @@ int rte_eth_dev_reset(uint16_t id)
 	hang_while(HANGS_IN_RESET);
 	unlinkat(card.folder, quirk_names[FAULT], 0);
 	card.is_faulty = false;
+	card.offers_one_queue = has(ONE_QUEUE);
 	if (has(HOST_OWNS_MAC))
 		take_mac_from_host();
 	return rte_eth_dev_stop(id);

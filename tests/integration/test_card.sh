@@ -5,6 +5,8 @@
 #	node 10.77.0.2 on the mock card --- veth "card" --- veth "wire" 10.77.0.1, with the clients
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/vlan_lib.sh
+. "$(dirname "$0")/vlan_lib.sh"
 
 GODWITD=$TOP/tests/card/godwitd
 CARD=(--set data.port.kind=pci --set data.port.device=0000:7f:00.0)
@@ -40,6 +42,7 @@ card_start() {
 card_stop() {
 	[ ! -e "$MOCK_CARD/called_by_control_thread" ] || fail "the control thread has called the driver"
 	[ ! -e "$MOCK_CARD/polled_into_reset" ] || fail "a worker has polled a card that was reset or removed"
+	[ ! -e "$MOCK_CARD/polled_shared_buffers" ] || fail "a worker has polled a card whose packets share buffers"
 	node_stop a
 }
 
@@ -91,9 +94,64 @@ has_steered_by() {
 test_cards_with_quirks_serve() {
 	card_create
 	expect_card overruns 2 2 rules right
-	expect_card no_rule_0 3 3 key right
+	# From the BCM575xx on, bnxt_rss_hash_tbl_size() is 0 until the card is configured.
+	expect_card "no_rule_0 late_table" 3 3 key right
 	expect_card "no_rule_0 fixed_key" 2 2 hash mixed
 	expect_card "no_hash no_counts power_of_2" 3 2 hash unknown
+}
+
+# sfc_rx_qcheck_conf() refuses an rx_drop_en of 0.
+test_one_worker_starts_on_a_card_that_always_drops() {
+	card_create
+	quirks_on always_drops
+	card_start 1
+	verified_load
+	card_stop
+}
+
+# expect_vlan QUIRKS: starts a node in VLAN 7, which answers only there.
+expect_vlan() {
+	card_create
+	quirks_on "$@"
+	node_start a "${CARD[@]}" --set data.workers=1 --set data.vlan=7
+	expect_equal "first answer" "$(ask_arp_in_vlans a wire $NODE_ADDRESS)" "vlan 7 request 3"
+}
+
+# virtio_vlan_filter_set() and ixgbevf_vlan_filter_set() admit a VLAN, and bnxt_vlan_filter_set_op() only after the start.
+test_a_card_is_told_its_vlan_after_each_start() {
+	expect_vlan needs_vlan
+	quirks_on fault
+	wait_until 10 logged a 'was reset, and is set up again'
+	expect_equal "after a reset" "$(ask_arp_in_vlans a wire $NODE_ADDRESS)" "vlan 7 request 3"
+	! logged a 'refuses a filter' || fail "the card has refused the VLAN"
+	card_stop
+}
+
+# iavf_dev_vlan_filter_set() fails if the host refuses the VLAN, or iavf_disable_vlan_strip_ex() cannot keep it from stripping tags.
+test_a_card_that_refuses_a_filter_and_strips_tags_serves_its_vlan() {
+	expect_vlan refuses_vlan strips_tags
+	logged a 'refuses a filter for VLAN 7' || fail "the refusal is not logged"
+	card_stop
+}
+
+# hns3_report_reset_failed() raises RTE_ETH_EVENT_RECOVERY_FAILED, after which a card must be closed.
+test_a_card_whose_driver_gives_up_is_opened_anew() {
+	card_create
+	card_start 1
+	quirks_on gives_up
+	wait_until 10 logged a 'was reset, and is set up again'
+	verified_load
+	card_stop
+}
+
+# ixgbevf_dev_reset() asks the host again, so ixgbevf_dev_info_get() may report other limits afterwards.
+test_the_limits_of_a_card_are_read_again_after_a_reset() {
+	card_create
+	card_start 2
+	quirks_on one_queue fault
+	wait_until 10 port_has queues 1
+	verified_load
+	card_stop
 }
 
 test_a_card_that_does_not_obey_gets_the_next_way_of_steering() {
@@ -240,6 +298,42 @@ test_a_card_that_the_kernel_shares_has_its_mtu() {
 expect_refusal() {
 	expect_equal "exit code" "$(code_of in_net a timeout 60 "$GODWITD" "${NODE_DEFAULTS[@]}" "${CARD[@]}")" 1
 	expect_match "message" "$(cat "$WORK/output")" "$1"
+}
+
+# iavf_execute_vf_cmd() waits for an interrupt, unless iavf_dev_init() has chosen to poll.
+test_a_virtual_function_without_interrupts_is_explained() {
+	card_create
+	echo 0 >"$DEVICE/irq"
+	card_start 1
+	logged a 'may miss a reset.*no interrupts from uio_pci_generic' || fail "the node does not warn"
+	card_stop
+	quirks_on needs_interrupts
+	expect_refusal 'No response for cmd 6; the card gets no interrupts from uio_pci_generic.*dpdk-kmods-dkms.*af_xdp'
+	ln -sfn igb_uio "$DEVICE/driver"
+	expect_refusal 'No response for cmd 6'
+	! grep -q uio_pci_generic "$WORK/output" || fail "a card with interrupts gets that advice"
+}
+
+# With mprq_en, mprq_buf_to_pkt() of mlx5 attaches packets to a buffer that others share.
+test_a_card_may_not_share_buffers_between_packets() {
+	card_create
+	node_start a "${CARD[@]}" --set data.port.args=mprq_en=0
+	card_stop
+	CARD+=(--set "data.port.args=txq_inline_max=128,mprq_en=1")
+	expect_refusal 'with mprq_en.*remove it from data.port.args'
+}
+
+# gve_rx_queue_setup() uses at most GVE_RX_MAX_BUF_SIZE_GQI bytes of a buffer.
+test_the_mtu_is_no_larger_than_the_buffers_of_a_card() {
+	card_create
+	in_net a ip link set card mtu 9000
+	in_net a ip link set wire mtu 9000
+	quirks_on small_buffers
+	node_start a "${CARD[@]}" --set data.mtu=4070
+	wait_until 10 has_echoed $((4070 - 28))
+	card_stop
+	CARD+=(--set data.mtu=8896)
+	expect_refusal 'cannot carry an MTU of 8896: 4070 at most'
 }
 
 test_cards_of_clouds_that_cannot_work_are_explained() {

@@ -3,6 +3,8 @@
 # A node on each kind of port that any machine has, one worker and several, against clients of the kernel and of memif.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/vlan_lib.sh
+. "$(dirname "$0")/vlan_lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
 . "$(dirname "$0")/cluster_lib.sh"
 BENCH=${BENCH:-$BUILD/godwit-bench}
@@ -280,30 +282,10 @@ test_ports_that_cannot_be_opened_are_named() {
 	expect_match "without device" "$(cat "$WORK/output")" "no PCI device ffff:1f:00.0"
 }
 
-# Prints the tag of the answer to three ARP requests, and the number of the request that it answers.
-ask_arp_in_vlans() {
-	in_net b python3 - <<-'END'
-		import socket, struct
-		SOL_PACKET, PACKET_AUXDATA, ALL = 263, 8, 3
-		raw = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
-		raw.setsockopt(SOL_PACKET, PACKET_AUXDATA, 1)
-		raw.settimeout(60)
-		raw.bind(("godwit-b", ALL))
-		mac = raw.getsockname()[4]
-		for number, tag in enumerate(("", "8100 0008", "8100 a007"), 1):
-		    raw.send(b"\xff" * 6 + mac + bytes.fromhex(tag + "0806 0001 0800 0604 0001") + mac + bytes([10, 78, 1, number]) +
-		             bytes(6) + socket.inet_aton("10.78.0.1"))
-		frame = b""
-		while frame[20:22] != b"\0\2":
-		    frame, notes, _, _ = raw.recvmsg(100, 100)
-		print("vlan", struct.unpack_from("H", notes[0][2], 16)[0], "request", frame[41])
-	END
-}
-
 test_a_node_in_a_vlan_answers_only_there() {
 	veth_networks
 	node_start a --set data.port.kind=af_packet "${VETH_NODE[@]}" --set data.vlan=7
-	expect_equal "first answer" "$(ask_arp_in_vlans)" "vlan 7 request 3"
+	expect_equal "first answer" "$(ask_arp_in_vlans b godwit-b 10.78.0.1)" "vlan 7 request 3"
 	node_stop a
 }
 

@@ -15,8 +15,8 @@
 . "$(dirname "$0")/../integration/lib.sh"
 
 # shellcheck disable=SC2034 # lib.sh reads it
-CASES="test_default_route_stays test_bind test_serve test_jumbo_frames test_kill_and_restart test_move_between_two_nodes test_report test_unbind
-test_xdp_beside_the_host"
+CASES="test_default_route_stays test_bind test_serve test_jumbo_frames test_kill_and_restart test_move_between_two_nodes test_report
+test_tagged_vlan test_unbind test_xdp_beside_the_host"
 READY_S_MAX=300 # emulated CPUs are slow, and the host may have other work
 END_S_MAX=60
 WORKERS=${1:-1}
@@ -108,6 +108,20 @@ test_jumbo_frames() {
 	client 1 set large "$value" >/dev/null
 	[ "$(client 1 get large)" = "$value" ] || fail "another value came back"
 	node_stop a
+}
+
+# A virtio card drops the frames of every VLAN that virtio_vlan_filter_set() has not named. The node's address is reachable only with the tag.
+test_tagged_vlan() {
+	modprobe 8021q
+	ip link add link "$client_interface" name tagged up type vlan id 100
+	ip route add 10.77.0.2/32 dev tagged src 10.77.0.1
+	pci_start a 1 --set data.vlan=100
+	client 1 set greeting tagged >/dev/null
+	expect_equal "value" "$(client 1 get greeting)" tagged
+	load 1 --duration 1
+	! logged a 'refuses a filter' || fail "the card has refused the VLAN"
+	node_stop a
+	ip link delete tagged
 }
 
 # Whether a NIC may write to memory by itself: the bus master bit of its command register.

@@ -143,6 +143,8 @@ bool port_pci_read(struct port_pci *pci, const char *root, const char *address)
 	pci->numa_node = (int)read_number(folder, "numa_node", -1);
 	pci->is_virtio = read_number(folder, "vendor", 0) == VENDOR_VIRTIO;
 	pci->is_ena = read_number(folder, "vendor", 0) == VENDOR_AMAZON;
+	pci->lacks_interrupts = strcmp(pci->driver, "uio_pci_generic") == 0 &&
+				(pci->is_ena || read_number(folder, "irq", -1) == 0);
 	pci->is_under_netvsc = is_under_netvsc(folder);
 	read_word(root, "sys/module/vfio/parameters/enable_unsafe_noiommu_mode", word);
 	pci->has_no_iommu = pci->owner == PORT_PCI_VFIO && word[0] == 'Y';

@@ -28,6 +28,10 @@ struct port_pci {
 	bool is_virtio;
 	/* The card is an Amazon ENA. */
 	bool is_ena;
+	/* The card's driver gives it no interrupts: uio_pci_generic has only the legacy one, which
+	 * virtual functions lack.
+	 */
+	bool lacks_interrupts;
 	/* The card is a virtual function behind the synthetic interface of Azure or Hyper-V. */
 	bool is_under_netvsc;
 	/* vfio's no-IOMMU mode is enabled. DPDK then assumes it for all devices. */
