@@ -3,6 +3,7 @@
 #include "dataplane/net/port_plan.h"
 
 #include <rte_ether.h>
+#include <rte_version.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -285,6 +286,28 @@ static void a_full_queue_drops_when_there_are_others(void)
 	CU_ASSERT_EQUAL(port_plan_rx_conf(&info, 2).rx_free_thresh, 32);
 }
 
+/* sfc_rx_qcheck_conf() refuses anything else. */
+static void a_driver_that_drops_by_default_keeps_doing_so(void)
+{
+	const struct rte_eth_dev_info info = { .default_rxconf.rx_drop_en = 1 };
+
+	CU_ASSERT_EQUAL(port_plan_rx_conf(&info, 1).rx_drop_en, 1);
+}
+
+/* These are the limits that gve_dev_info_get() reports for the older format of queues. */
+static void the_mtu_fits_the_largest_buffer_of_the_card(void)
+{
+	struct rte_eth_dev_info info = { .driver_name = "net_gve",
+					 .max_mtu = 8896,
+					 .max_rx_pktlen = 8910 };
+
+#if RTE_VERSION >= RTE_VERSION_NUM(23, 11, 0, 0)
+	info.max_rx_bufsize = 4096;
+#endif
+	CU_ASSERT_EQUAL(port_plan_mtu_max(&info), 4070);
+	CU_ASSERT_EQUAL(port_plan_buffer_size(&info, 4070), 4096);
+}
+
 static void only_virtio_is_asked_to_free_sent_buffers_early(void)
 {
 	struct rte_eth_dev_info info = { .driver_name = "net_ixgbe",
@@ -308,6 +331,8 @@ int main(void)
 		UNIT_TEST(both_receive_rings_of_vmxnet3_are_filled),
 		UNIT_TEST(only_what_the_card_can_is_asked_for),
 		UNIT_TEST(a_full_queue_drops_when_there_are_others),
+		UNIT_TEST(a_driver_that_drops_by_default_keeps_doing_so),
+		UNIT_TEST(the_mtu_fits_the_largest_buffer_of_the_card),
 		UNIT_TEST(only_virtio_is_asked_to_free_sent_buffers_early),
 		{ NULL, NULL },
 	};
