@@ -149,14 +149,17 @@ check_nic() {
 	check_writing "$1" "$driver"
 }
 
-# Huge pages on another NUMA node than the NIC's are slower.
+# A NIC's packet buffers need huge pages on its own NUMA node. That is only advice for a NIC that no node is likely to use.
 check_nic_pages() {
-	local folder
+	local folder mark=may
 	[ "$2" != -1 ] && [ "$(numa_nodes | wc -l)" -gt 1 ] || return 0
 	for folder in "$SYSFS/devices/system/node/node$2"/hugepages/hugepages-*kB; do
 		[ "$(read_file "$folder/free_hugepages")" = 0 ] || return 0
 	done
-	advise may "$1" "its NUMA node $2 has no free huge pages" \
+	if is_user_driver "$(driver_of "$1")" || [ "$1" = "$(likeliest_nic)" ]; then
+		mark=must
+	fi
+	advise $mark "$1" "its NUMA node $2 has no free huge pages" \
 		"$ME --node $2 --size 2M hugepages $((NODE_MIB_DEFAULT / 2 + 1))"
 }
 

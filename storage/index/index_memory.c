@@ -21,26 +21,15 @@ void index_memory_init(struct index_memory *memory, const char *name, size_t siz
 		memory->start = memory->mapping.start + skipped;
 }
 
-/* Tables with the same remainder share a heap. */
-static void name_heap(struct index_memory *memory)
-{
-	unsigned sum = 0;
-
-	for (const char *at = memory->name; *at; at++)
-		sum = 31 * sum + (unsigned char)*at;
-	snprintf(memory->heap, sizeof(memory->heap), "godwit-index-%u", sum % INDEX_MEMORY_HEAPS);
-}
-
 static int add_to_heap(struct index_memory *memory)
 {
 	unsigned int pages = (unsigned int)(memory->size / memory->page_size);
 
-	name_heap(memory);
-	if (rte_malloc_heap_get_socket(memory->heap) < 0 &&
-	    rte_malloc_heap_create(memory->heap) != 0)
+	if (rte_malloc_heap_get_socket(INDEX_MEMORY_HEAP) < 0 &&
+	    rte_malloc_heap_create(INDEX_MEMORY_HEAP) != 0)
 		return -1;
-	return rte_malloc_heap_memory_add(memory->heap, memory->start, memory->size, NULL, pages,
-					  memory->page_size);
+	return rte_malloc_heap_memory_add(INDEX_MEMORY_HEAP, memory->start, memory->size, NULL,
+					  pages, memory->page_size);
 }
 
 void index_memory_open(struct index_memory *memory)
@@ -51,7 +40,7 @@ void index_memory_open(struct index_memory *memory)
 		mapping_fini(&memory->mapping);
 		return;
 	}
-	memory->socket_id = rte_malloc_heap_get_socket(memory->heap);
+	memory->socket_id = rte_malloc_heap_get_socket(INDEX_MEMORY_HEAP);
 }
 
 /* DPDK counts the header of a piece as free. */
@@ -101,7 +90,7 @@ static void destroy_empty_heap(const struct index_memory *memory)
 
 	if (rte_malloc_get_socket_stats(memory->socket_id, &stats) == 0 &&
 	    stats.heap_totalsz_bytes == 0)
-		rte_malloc_heap_destroy(memory->heap);
+		rte_malloc_heap_destroy(INDEX_MEMORY_HEAP);
 }
 
 void index_memory_fini(struct index_memory *memory)
@@ -112,7 +101,8 @@ void index_memory_fini(struct index_memory *memory)
 		rte_free(memory->plugs[i]);
 	if (memory->socket_id != SOCKET_ID_ANY) {
 		/* should another table have a piece of it after all, the heap keeps it for tables to come */
-		if (rte_malloc_heap_memory_remove(memory->heap, memory->start, memory->size) != 0) {
+		if (rte_malloc_heap_memory_remove(INDEX_MEMORY_HEAP, memory->start, memory->size) !=
+		    0) {
 			mapping_abandon(&memory->mapping);
 			return;
 		}

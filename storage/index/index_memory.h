@@ -12,14 +12,14 @@
 /* One mapping, lent to a DPDK heap while the table lives. rte_free() returns nothing to the system without huge pages, and
  * the EAL's own heap is small then; a mapping per table has neither limit. The table decides which pages are resident.
  *
- * DPDK has 32 heaps per process, and a node may have more tables: they share INDEX_MEMORY_HEAPS heaps. What a table leaves of its
+ * DPDK has 32 heaps per process, and takes one for each NUMA node, so all tables share the heap INDEX_MEMORY_HEAP. What a table leaves of its
  * mapping is taken out of the heap (index_memory_seal), so that no other table gets a piece of it and keeps it from being returned.
  *
  * When the mapping fails, 'socket_id' names the EAL's own memory and there is no 'mapping': slower to give back, otherwise the same.
  *
  * Thread safety: tables of one process are built and destroyed by one thread at a time.
  */
-#define INDEX_MEMORY_HEAPS 16u
+#define INDEX_MEMORY_HEAP "godwit-index"
 /* Pieces that a table may leave. */
 #define INDEX_MEMORY_PLUGS 8u
 
@@ -30,7 +30,6 @@ struct index_memory {
 	size_t size;
 	size_t page_size; /* as DPDK is told */
 	char name[32];
-	char heap[32];
 	void *plugs[INDEX_MEMORY_PLUGS]; /* what the table left */
 };
 

@@ -74,6 +74,48 @@ test_workers_get_whole_cores_beside_the_card() {
 	expect_equal "CPUs" "$(pinned_cpus | xargs)" "142 143"
 }
 
+# DPDK's rte_eal_malloc_heap_init() takes one of its 32 heaps for each NUMA node that it sees.
+test_the_index_grows_on_a_machine_with_96_numa_nodes() {
+	export MOCK_NODES=96
+	machine_create 192
+	node_start a --set data.port.kind=socket --set data.address=127.0.0.1/8 --set data.workers=8
+	in_net a "$BUILD/godwit-bench" --server 127.0.0.1 --load 100k --duration 0 --verify --quiet >"$WORK/output" 2>&1 ||
+		fail "godwit-bench found faults"
+	! logged a 'dpdk: reports an error' || fail "DPDK lacks something"
+	node_stop a
+}
+
+test_workers_find_a_card_on_one_of_96_numa_nodes() {
+	export MOCK_NODES=96
+	GODWITD=$TOP/tests/card/godwitd
+	machine_create 192
+	echo 70 >"$MOCK_CARD/bus/pci/devices/$PCI/numa_node"
+	node_start a --set data.port.kind=pci --set data.port.device=$PCI --set data.idle=auto --set data.workers=1
+	expect_equal "CPUs" "$(pinned_cpus | xargs)" "70 166"
+	node_stop a
+}
+
+# free_pages NODE COUNT
+free_pages() {
+	"$MACHINE" mkdir -p "$MOCK_MACHINE/node/node$1/hugepages/hugepages-2048kB"
+	echo "$2" >"$MOCK_MACHINE/node/node$1/hugepages/hugepages-2048kB/free_hugepages"
+}
+
+test_huge_pages_are_counted_on_the_numa_node_of_the_card() {
+	local card=(--set data.port.kind=pci --set data.port.device="$PCI") check
+	GODWITD=$TOP/tests/card/godwitd
+	machine_create 32
+	free_pages 0 1
+	free_pages 1 4095
+	for check in "" --check-config; do
+		expect_equal "exit code" "$(code_of in_net a timeout 60 "$GODWITD" "${NODE_DEFAULTS[@]}" "${card[@]}" $check)" 1
+		expect_match "message" "$(cat "$WORK/output")" "on the card's NUMA node 0, which has 2 MiB.*godwit-setup --node 0 hugepages [0-9]+"
+	done
+	free_pages 0 46
+	node_start a "${card[@]}"
+	node_stop a
+}
+
 test_a_card_brings_each_reply_to_the_thread_that_asked() {
 	machine_create 32
 	node_start a --set data.port.kind=af_packet --set data.port.device=wire --set data.workers=4

@@ -89,6 +89,9 @@ test_nics_are_looked_at() {
 	expect_match "doctor" "$DOCTOR" 'may +0000:05:00.0 +its NUMA node 1 has no free huge pages
  +\$ .*--node 1 --size 2M hugepages 558'
 	expect_match "doctor" "$DOCTOR" 'must +0000:05:00.0 +the firmware package'
+	"$SETUP" bind 0000:05:00.0 >/dev/null 2>&1
+	doctor 1
+	expect_match "a bound card" "$DOCTOR" 'must +0000:05:00.0 +its NUMA node 1 has no free huge pages'
 }
 
 # command_register ADDRESS OCTAL: as the kernel shows it, behind the numbers of vendor and device.

@@ -454,6 +454,7 @@ uint32_t config_check_machine(const struct options *given, FILE *errors, bool *h
 	options_warn(options, &log);
 	host_read(&host);
 	host_choose_port(&chosen, error, sizeof(error));
+	host_read_nic(&host, &chosen);
 	snapshot_found_take_partitions(&chosen, memory_plan_partitions(&chosen, &host));
 	memory_plan_choose_limit(&chosen, &host);
 	eal_plan_add_threads(&chosen, &host);

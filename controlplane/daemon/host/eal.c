@@ -12,6 +12,7 @@
 #include <sys/types.h>
 #include <unistd.h>
 
+#include "controlplane/daemon/host/eal_nodes.h"
 #include "dataplane/net/host/net_eal_folder.h"
 #include "storage/base/mapping.h"
 
@@ -177,6 +178,7 @@ static int init(const struct eal_log *eal_log, const struct eal_plan *plan, stru
 	int result;
 
 	eal_folder_prepare();
+	eal_nodes_show(plan->numa_nodes);
 	memcpy(argv, plan->argv, sizeof(argv)); /* the EAL permutes it */
 	if (asks_for_help(plan))                /* it prints that, and exits */
 		return rte_eal_init(plan->argc, argv);

@@ -22,6 +22,7 @@ struct eal_plan {
 	bool huge_pages;
 	uint64_t huge_page_bytes;   /* of one */
 	uint64_t huge_pages_needed; /* for all of it, whether they are there or not */
+	uint64_t numa_nodes;        /* DPDK sees only these; eal_nodes.h says why. */
 	enum idle_mode idle;
 	uint32_t shared_cpus; /* that the threads without a CPU of their own can keep busy */
 	bool are_workers_apart; /* no worker runs on those */

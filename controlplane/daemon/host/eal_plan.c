@@ -6,6 +6,7 @@
 
 #include "controlplane/daemon/host/dataplane_options.h"
 #include "controlplane/daemon/host/eal.h"
+#include "controlplane/daemon/host/eal_nodes.h"
 #include "controlplane/daemon/host/memory_plan.h"
 #include "controlplane/daemon/host/page_plan.h"
 #include "controlplane/daemon/host/placement.h"
@@ -210,6 +211,27 @@ static void refuse_huge_pages_beyond_group(struct planning *p)
 	p->mistakes++;
 }
 
+static const char *page_size_option(uint64_t page)
+{
+	return page > PAGE_PLAN_USUAL_SIZE ? " --size 1G" : "";
+}
+
+/* The advice covers the items too, because they are fastest beside the card. */
+static void refuse_huge_pages_of_other_nodes(struct planning *p)
+{
+	const int card_node = page_plan_card_node(p->options, p->host);
+	const int node = RTE_MAX(card_node, 0);
+
+	options_mistake(p->options, p->errors, "storage.huge_pages",
+			"packet buffers need huge pages on %s NUMA node %d, which has %" PRIu64
+			" MiB of them free: run scripts/godwit-setup --node %d hugepages %" PRIu64
+			"%s",
+			card_node < 0 ? "a node that DPDK can use, such as" : "the card's", node,
+			p->host->node_huge_bytes[node] / MIB, node, p->plan->huge_pages_needed,
+			page_size_option(p->plan->huge_page_bytes));
+	p->mistakes++;
+}
+
 static void plan_memory(struct planning *p)
 {
 	uint64_t wanted = p->options->storage_memory + page_plan_dpdk_bytes(p->options);
@@ -224,13 +246,14 @@ static void plan_memory(struct planning *p)
 				"%" PRIu64 " free huge pages are needed, there are %" PRIu64
 				": run scripts/godwit-setup hugepages %" PRIu64
 				"%s, or lower storage.memory",
-				pages, p->host->huge_pages_free, pages,
-				page > PAGE_PLAN_USUAL_SIZE ? " --size 1G" : "");
+				pages, p->host->huge_pages_free, pages, page_size_option(page));
 		p->mistakes++;
 		return;
 	}
 	p->plan->huge_pages =
 		p->options->may_get_huge_pages && page_plan_gets_huge_pages(p->options, p->host);
+	if (memory_plan_needs_huge_pages(p->options) && !page_plan_fits_nodes(p->options, p->host))
+		refuse_huge_pages_of_other_nodes(p);
 	if (memory_plan_needs_huge_pages(p->options) && !page_plan_fits_group(p->options, p->host))
 		refuse_huge_pages_beyond_group(p);
 	if (p->plan->huge_pages && p->options->node_memory_max)
@@ -375,6 +398,7 @@ uint32_t eal_plan_make(struct eal_plan *plan, const struct options *options,
 	struct planning p = { plan, options, host, errors, 0 };
 
 	memset(plan, 0, sizeof(*plan));
+	plan->numa_nodes = eal_nodes_choose(host);
 	check_cores(&p);
 	plan_idle(&p);
 	plan_memory(&p);

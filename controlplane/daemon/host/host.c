@@ -47,6 +47,8 @@ void host_read_meminfo(struct host *host, const char *meminfo)
 
 /* ---- huge pages ---- */
 
+static const uint64_t page_sizes[] = { (uint64_t)2 << 20, (uint64_t)1 << 30 };
+
 static uint64_t read_pages(const char *folder, const char *name)
 {
 	char path[PATH_MAX];
@@ -65,24 +67,37 @@ static uint64_t read_pages(const char *folder, const char *name)
 
 void host_read_huge_pages(struct host *host, const char *root)
 {
-	static const uint64_t sizes[] = { (uint64_t)2 << 20, (uint64_t)1 << 30 };
 	char folder[PATH_MAX];
 
-	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+	for (size_t i = 0; i < sizeof(page_sizes) / sizeof(page_sizes[0]); i++) {
 		uint64_t free, promised;
 
 		if (snprintf(folder, sizeof(folder),
 			     "%s/sys/kernel/mm/hugepages/hugepages-%" PRIu64 "kB", root,
-			     sizes[i] / 1024) >= (int)sizeof(folder))
+			     page_sizes[i] / 1024) >= (int)sizeof(folder))
 			return;
 		free = read_pages(folder, "free_hugepages");
 		promised = read_pages(folder, "resv_hugepages");
 		free = free > promised ? free - promised : 0;
-		if (free * sizes[i] <= host->huge_pages_free * host->huge_page_bytes)
+		if (free * page_sizes[i] <= host->huge_pages_free * host->huge_page_bytes)
 			continue;
-		host->huge_page_bytes = sizes[i];
+		host->huge_page_bytes = page_sizes[i];
 		host->huge_pages_free = free;
 	}
+}
+
+static uint64_t read_huge_bytes_of(uint32_t node)
+{
+	uint64_t bytes = 0;
+	char folder[96];
+
+	for (size_t i = 0; i < sizeof(page_sizes) / sizeof(page_sizes[0]); i++) {
+		snprintf(folder, sizeof(folder),
+			 "/sys/devices/system/node/node%u/hugepages/hugepages-%" PRIu64 "kB", node,
+			 page_sizes[i] / 1024);
+		bytes += read_pages(folder, "free_hugepages") * page_sizes[i];
+	}
+	return bytes;
 }
 
 /* ---- CPUs ---- */
@@ -192,14 +207,17 @@ static void read_nodes(struct host *host)
 {
 	char path[64];
 
-	for (uint32_t node = 1; node < HOST_NODE_MAX; node++) {
+	for (uint32_t node = 0; node < HOST_NODE_MAX; node++) {
 		bool marks[HOST_CPU_MAX] = { false };
 
 		snprintf(path, sizeof(path), "/sys/devices/system/node/node%u/cpulist", node);
+		if (access(path, F_OK) != 0)
+			continue;
+		host->node_huge_bytes[node] = read_huge_bytes_of(node);
 		mark_cpus_of_file(marks, path);
 		for (uint32_t cpu = 0; cpu < HOST_CPU_MAX; cpu++) {
 			if (marks[cpu])
-				host->node_of[cpu] = (uint8_t)node;
+				host->node_of[cpu] = (uint16_t)node;
 		}
 	}
 }
@@ -215,11 +233,23 @@ static uint64_t read_lockable(void)
 	return limit.rlim_cur + (limit.rlim_cur == 0);
 }
 
+int host_read_node_number(const char *path)
+{
+	FILE *file = fopen(path, "re");
+	int node = -1;
+
+	if (!file)
+		return -1;
+	if (fscanf(file, "%d", &node) != 1)
+		node = -1;
+	fclose(file);
+	return node;
+}
+
 void host_read_nic(struct host *host, const struct options *options)
 {
 	char path[PATH_MAX];
 	struct port_pci pci;
-	FILE *file;
 
 	host->nic_node = -1;
 	host->lockable_bytes = read_lockable();
@@ -234,11 +264,7 @@ void host_read_nic(struct host *host, const struct options *options)
 	if (options->port_kind != PORT_AF_PACKET && options->port_kind != PORT_AF_XDP)
 		return;
 	snprintf(path, sizeof(path), "/sys/class/net/%s/device/numa_node", options->port_device);
-	file = fopen(path, "re");
-	if (file && fscanf(file, "%d", &host->nic_node) != 1)
-		host->nic_node = -1;
-	if (file)
-		fclose(file);
+	host->nic_node = host_read_node_number(path);
 }
 
 void host_prefer_node(int node)

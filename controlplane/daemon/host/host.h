@@ -11,7 +11,7 @@
 #include "controlplane/daemon/host/cgroup.h"
 
 #define HOST_CPU_MAX 1024u
-#define HOST_NODE_MAX 64u
+#define HOST_NODE_MAX 1024u /* Linux has no more NUMA nodes. */
 
 struct host {
 	uint32_t cpu_count;
@@ -20,7 +20,7 @@ struct host {
 	bool is_allowed[HOST_CPU_MAX]; /* others that this process may use when it is told to */
 	bool is_isolated
 		[HOST_CPU_MAX]; /* kept free of other processes: the scheduler moves no thread there, or away */
-	uint8_t node_of[HOST_CPU_MAX];       /* of NUMA */
+	uint16_t node_of[HOST_CPU_MAX];      /* of NUMA */
 	bool is_second_thread[HOST_CPU_MAX]; /* its core also has a CPU that workers get first */
 	int nic_node;               /* of the network card; -1 = not told, or there is none */
 	bool nic_needs_physical;    /* DPDK must give it physical addresses, see port_pci.h */
@@ -34,6 +34,8 @@ struct host {
 	uint64_t
 		huge_page_bytes; /* of one page, of the size that most memory is reserved in; 0 = the kernel has none */
 	uint64_t huge_pages_free; /* neither used nor promised to anyone */
+	/* Each NUMA node has so many bytes in free huge pages of any size. */
+	uint64_t node_huge_bytes[HOST_NODE_MAX];
 };
 
 /* Reads the real machine; what cannot be read is 0. */
@@ -52,6 +54,9 @@ void host_mark_cpus(bool marks[HOST_CPU_MAX], const char *list);
 
 /* Decides whether 'cpu' is a second thread, given the CPUs of its core. */
 void host_note_siblings(struct host *host, uint16_t cpu, const bool is_sibling[HOST_CPU_MAX]);
+
+/* Returns the NUMA node that a device's file numa_node names, or -1. */
+int host_read_node_number(const char *path);
 
 /* Takes what is known of the card behind a port, which may have none. */
 void host_read_nic(struct host *host, const struct options *options);

@@ -3,6 +3,7 @@
 #include "controlplane/daemon/host/page_plan.h"
 
 #include "controlplane/daemon/host/dataplane_options.h"
+#include "controlplane/daemon/host/eal_nodes.h"
 #include "dataplane/net/port.h"
 #include "storage/memory/item_memory.h"
 #include "storage/memory/memory_gauge.h"
@@ -70,9 +71,32 @@ bool page_plan_fits_group(const struct options *options, const struct host *host
 	       page_plan_huge_pages(options, page) * page <= memory_gauge_share(host->memory_bytes);
 }
 
+int page_plan_card_node(const struct options *options, const struct host *host)
+{
+	return options_has_card(options) && eal_nodes_has(eal_nodes_choose(host), host->nic_node)
+		       ? host->nic_node
+		       : -1;
+}
+
+/* This compares with a low estimate, because the generous one would refuse nodes that can start. */
+bool page_plan_fits_nodes(const struct options *options, const struct host *host)
+{
+	const int card_node = page_plan_card_node(options, host);
+	const uint64_t nodes = card_node < 0 ? eal_nodes_choose(host) : UINT64_C(1) << card_node;
+	uint64_t all_bytes = 0, usable_bytes = 0;
+
+	for (int node = 0; node < (int)HOST_NODE_MAX; node++) {
+		all_bytes += host->node_huge_bytes[node];
+		if (eal_nodes_has(nodes, node))
+			usable_bytes += host->node_huge_bytes[node];
+	}
+	/* If no other node has any, as without NUMA, the count of the whole host decides. */
+	return usable_bytes == all_bytes || usable_bytes >= page_plan_locked_bytes(options);
+}
+
 bool page_plan_gets_huge_pages(const struct options *options, const struct host *host)
 {
 	return host->huge_page_bytes && options->storage_huge_pages != OPTION_SWITCH_OFF &&
 	       page_plan_huge_pages(options, host->huge_page_bytes) <= host->huge_pages_free &&
-	       page_plan_fits_group(options, host);
+	       page_plan_fits_nodes(options, host) && page_plan_fits_group(options, host);
 }

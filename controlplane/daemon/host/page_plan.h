@@ -25,6 +25,12 @@ uint64_t page_plan_huge_pages(const struct options *options, uint64_t page);
 /* Whether the group's limit holds those pages, if it counts them. A thread that touches one too many stalls. */
 bool page_plan_fits_group(const struct options *options, const struct host *host);
 
+/* Returns the NUMA node from which DPDK takes the memory for a card, or -1 if any will do. */
+int page_plan_card_node(const struct options *options, const struct host *host);
+
+/* Whether the NUMA nodes that DPDK takes its memory from have huge pages for the packet buffers. Items may lie on any node. */
+bool page_plan_fits_nodes(const struct options *options, const struct host *host);
+
 /* Whether the host has enough huge pages, and the options and the group let the node use them. */
 bool page_plan_gets_huge_pages(const struct options *options, const struct host *host);
 

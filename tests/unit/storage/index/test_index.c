@@ -262,19 +262,12 @@ static void growth_goes_step_by_step(void)
 /* Memory of all tables that are there. */
 static size_t table_bytes(void)
 {
-	size_t bytes = 0;
+	const int socket_id = rte_malloc_heap_get_socket(INDEX_MEMORY_HEAP);
+	struct rte_malloc_socket_stats stats;
 
-	for (unsigned i = 0; i < INDEX_MEMORY_HEAPS; i++) {
-		struct rte_malloc_socket_stats stats;
-		char name[32];
-		int socket_id;
-
-		snprintf(name, sizeof(name), "godwit-index-%u", i);
-		socket_id = rte_malloc_heap_get_socket(name);
-		if (socket_id >= 0 && rte_malloc_get_socket_stats(socket_id, &stats) == 0)
-			bytes += stats.heap_totalsz_bytes;
-	}
-	return bytes;
+	if (socket_id < 0 || rte_malloc_get_socket_stats(socket_id, &stats) != 0)
+		return 0;
+	return stats.heap_totalsz_bytes;
 }
 
 /* Memory of the table that was left: gone after a grace period and a turn of the housekeeper. */

@@ -15,9 +15,9 @@
 #define ENTRY_MAX ((1u << 20) - 1)
 #define MIB ((size_t)1 << 20)
 
-static struct index_table *built_table(void)
+static struct index_table *built_table_of(const char *name, uint32_t entry_max)
 {
-	struct index_table *table = index_table_create("unit_table", ENTRY_MAX);
+	struct index_table *table = index_table_create(name, entry_max);
 	int error;
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(table);
@@ -27,6 +27,11 @@ static struct index_table *built_table(void)
 	CU_ASSERT_EQUAL_FATAL(error, 0);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(table->memory.mapping.start);
 	return table;
+}
+
+static struct index_table *built_table(void)
+{
+	return built_table_of("unit_table", ENTRY_MAX);
 }
 
 static size_t resident_bytes(const struct index_table *table)
@@ -258,7 +263,7 @@ static void no_digest_is_taken_for_an_empty_place(void)
 static void many_tables_have_memory_of_their_own(void)
 {
 	struct index_table *tables[100];
-	uint32_t without = 0, heaps = 0;
+	uint32_t without = 0;
 	char name[32];
 
 	for (uint32_t i = 0; i < RTE_DIM(tables); i++) {
@@ -277,11 +282,39 @@ static void many_tables_have_memory_of_their_own(void)
 		CU_ASSERT_PTR_EQUAL(index_table_find(tables[at], digest_of(at)), item_of(at));
 		index_table_destroy(tables[at]);
 	}
-	for (uint32_t i = 0; i < INDEX_MEMORY_HEAPS; i++) {
-		snprintf(name, sizeof(name), "godwit-index-%u", i);
-		heaps += rte_malloc_heap_get_socket(name) >= 0;
+	CU_ASSERT(rte_malloc_heap_get_socket(INDEX_MEMORY_HEAP) <
+		  0); /* each gave all its memory back */
+}
+
+/* Builds a table in place of '*table', and returns whether the old one's memory was unmapped. */
+static bool replace_table(struct index_table **table, uint32_t number, uint32_t entry_max)
+{
+	struct index_table *old = *table;
+	uint8_t *start = old ? old->memory.start : nullptr;
+	unsigned char is_resident;
+	char name[32];
+
+	snprintf(name, sizeof(name), "unit_turn%u_%u", number, entry_max);
+	*table = built_table_of(name, entry_max);
+	index_table_destroy(old);
+	return old && mincore(start, 1, &is_resident) < 0 && errno == ENOMEM;
+}
+
+/* All tables share one heap, so each is built among what all others have left of their memory. */
+static void tables_that_grow_and_shrink_in_turn_return_their_memory(void)
+{
+	static const uint32_t bits[] = { 10, 11, 13, 15, 17, 12, 10 };
+	struct index_table *tables[64] = {};
+	uint32_t returned = 0;
+
+	for (size_t round = 0; round < RTE_DIM(bits); round++) {
+		for (uint32_t i = 0; i < RTE_DIM(tables); i++)
+			returned += replace_table(&tables[i], i, (1u << bits[round]) - 1);
 	}
-	CU_ASSERT_EQUAL(heaps, 0); /* each gave all its memory back */
+	CU_ASSERT_EQUAL(returned, (RTE_DIM(bits) - 1) * RTE_DIM(tables));
+	for (uint32_t i = 0; i < RTE_DIM(tables); i++)
+		index_table_destroy(tables[i]);
+	CU_ASSERT(rte_malloc_heap_get_socket(INDEX_MEMORY_HEAP) < 0);
 }
 
 int main(void)
@@ -296,6 +329,7 @@ int main(void)
 		UNIT_TEST(digests_differ_by_entry_or_by_place),
 		UNIT_TEST(no_digest_is_taken_for_an_empty_place),
 		UNIT_TEST(many_tables_have_memory_of_their_own),
+		UNIT_TEST(tables_that_grow_and_shrink_in_turn_return_their_memory),
 		{ NULL, NULL },
 	};
 
