@@ -45,7 +45,7 @@ int dataplane_set_users(struct dataplane *dp, const struct users *users, const u
 }
 
 /* Without a port, as in the simulation, the workers are told their time. */
-static uint64_t read_cores_clock_ms(const struct dataplane *dp)
+uint64_t dataplane_now_ms(const struct dataplane *dp)
 {
 	if (!dp->shared->port)
 		return dp->shared->cores[0]->now_ms;
@@ -55,7 +55,7 @@ static uint64_t read_cores_clock_ms(const struct dataplane *dp)
 bool dataplane_issue_ticket(const struct dataplane *dp, uint32_t lifetime_s, struct ticket *ticket,
 			    uint8_t *sealed)
 {
-	uint64_t now_ms = read_cores_clock_ms(dp);
+	uint64_t now_ms = dataplane_now_ms(dp);
 
 	wire_put_u64(ticket->expiry_ms,
 		     core_shared_unix_ms(dp->shared, now_ms) + lifetime_s * UINT64_C(1000));
@@ -95,7 +95,7 @@ static uint8_t access_of(enum partition_access access)
 
 static void publish(struct dataplane *dp, struct route_table *table)
 {
-	route_continue_history(table, dp->shared->route, read_cores_clock_ms(dp));
+	route_continue_history(table, dp->shared->route, dataplane_now_ms(dp));
 	for (uint32_t p = 0; p < table->partition_count; p++)
 		table->access[p] = access_of((enum partition_access)dp->access[p]);
 	table->keeps_copies = dp->keeps_copies;

@@ -187,12 +187,10 @@ void dataplane_front_counters(const struct front_node *node, uint32_t dialect,
 		front_counters_sum(sums, &node->hosts[i]->counters[dialect]);
 }
 
-void dataplane_front_clients(const struct front_node *node,
-			     struct front_client clients[FRONT_CENSUS_CLIENTS])
+void dataplane_front_clients(const struct front_node *node, struct census_table table)
 {
-	memset(clients, 0, FRONT_CENSUS_CLIENTS * sizeof(*clients));
 	for (uint32_t i = 0; i < node->front_count; i++)
-		front_read_clients(node->fronts[i], clients);
+		front_read_clients(node->fronts[i], front_node_now_ms(node), table);
 }
 
 struct client_refusal dataplane_front_refusals(const struct front_node *node, uint32_t dialect,

@@ -64,9 +64,8 @@ int dataplane_front_set_users(struct front_node *node, const struct users *users
 void dataplane_front_counters(const struct front_node *node, uint32_t dialect,
 			      struct front_counters *sums);
 
-/* Fills 'clients' with statistics of the TCP clients of the last second. Unused rows are zero. */
-void dataplane_front_clients(const struct front_node *node,
-			     struct front_client clients[FRONT_CENSUS_CLIENTS]);
+/* Adds the TCP clients of the last second to 'table'. */
+void dataplane_front_clients(const struct front_node *node, struct census_table table);
 
 /* Returns the fronts' refusals of one 'kind' since the last call. 'seen' has each front's count of
  * refusals already reported: the caller zeroes it once, and each call updates it.

@@ -72,6 +72,9 @@ struct dataplane {
 	struct worker workers[WORKER_COUNT_MAX];
 };
 
+/* Returns the time by the cores' clocks. */
+uint64_t dataplane_now_ms(const struct dataplane *dataplane);
+
 /* Makes each core take another turn. */
 static inline void dataplane_wake(const struct dataplane *dataplane)
 {

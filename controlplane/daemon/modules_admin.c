@@ -115,6 +115,7 @@ static void sample(void *context)
 	daemon_tell_settled(daemon);
 	migration_routes_look(&daemon->steering);
 	request_log_look(daemon->inspection.log);
+	client_survey_end_period(daemon->inspection.clients);
 	front_daemon_look(daemon->front);
 	secrets_reload_look(&daemon->secrets);
 	announce_login(daemon);
@@ -187,6 +188,14 @@ static double read_throttled_s(void)
 	return cgroup_throttled_s("");
 }
 
+static void stop_inspection(struct daemon *daemon)
+{
+	request_log_destroy(daemon->inspection.log);
+	daemon->inspection.log = NULL;
+	client_survey_destroy(daemon->inspection.clients);
+	daemon->inspection.clients = NULL;
+}
+
 static int start_inspection(struct daemon *daemon, char *error)
 {
 	const struct request_source source = {
@@ -197,6 +206,14 @@ static int start_inspection(struct daemon *daemon, char *error)
 		.dataplane = daemon->dataplane,
 		.worker_count = dataplane_core_count(daemon->dataplane),
 	};
+	const struct client_survey_options survey = {
+		.base = control_loop_base(daemon->loop),
+		.world = &daemon->process->world,
+		.dataplane = daemon->dataplane,
+		.reader = daemon->steering.reader,
+		.front = front_daemon_node(daemon->front),
+		.http = &daemon->admin,
+	};
 
 	daemon->probes = (struct node_probes){ .watch = daemon->watches.node,
 					       .cluster = daemon->cluster,
@@ -204,7 +221,6 @@ static int start_inspection(struct daemon *daemon, char *error)
 	daemon->inspection = (struct inspection){
 		.library_bytes = daemon->library_bytes,
 		.read_throttled_s = read_throttled_s,
-		.front = front_daemon_node(daemon->front),
 		.serves_memcached = options_serve_memcached(daemon->options),
 		.serves_resp = options_serve_resp(daemon->options),
 		.security = &daemon->security,
@@ -212,6 +228,7 @@ static int start_inspection(struct daemon *daemon, char *error)
 		.watch = daemon->watches.node,
 		.balancer = daemon->balancer,
 		.log = request_log_create(&source, &daemon->process->world),
+		.clients = client_survey_create(&survey),
 		.cluster = daemon->cluster,
 		.migrator = migrator_daemon_migrator(daemon->migrations),
 		.relay = daemon->steering.relay,
@@ -220,8 +237,10 @@ static int start_inspection(struct daemon *daemon, char *error)
 		.snapshots = snapshot_daemon_scheduler(daemon->snapshots),
 	};
 	snprintf(error, ERROR_SIZE, "out of memory");
-	if (!daemon->inspection.log)
+	if (!daemon->inspection.log || !daemon->inspection.clients) {
+		stop_inspection(daemon);
 		return -1;
+	}
 	daemon->security =
 		(struct security_routes){ &daemon->inspection, read_security, &daemon->secrets };
 	if (!daemon->steering.relay)
@@ -230,12 +249,6 @@ static int start_inspection(struct daemon *daemon, char *error)
 			       &daemon->inspection);
 	admin_relay_add_routes(daemon->steering.relay, security_relay_routes, &daemon->security);
 	return 0;
-}
-
-static void stop_inspection(struct daemon *daemon)
-{
-	request_log_destroy(daemon->inspection.log);
-	daemon->inspection.log = NULL;
 }
 
 /* Returns a server without routes, or NULL and the reason in 'error'. */

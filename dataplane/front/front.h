@@ -11,6 +11,7 @@
 #include <assert.h>
 #include <sys/queue.h>
 
+#include "dataplane/access/access_census.h"
 #include "dataplane/access/access_client_refusal.h"
 #include "dataplane/access/access_tls_stream.h"
 #include "dataplane/access/access_users.h"
@@ -391,43 +392,6 @@ struct core;
 
 #define FRONT_CENSUS_MS 1000u
 
-/* The census, which lists the busiest clients, has this many rows. When it is full, busier clients
- * displace the others. A few rows stay with clients that have an old secret, so that an operator
- * finds some of those even while they are idle.
- */
-#define FRONT_CENSUS_CLIENTS 256u
-
-/* Says with which of its user's secrets a client has logged in. */
-enum front_secret {
-	/* The client has not logged in with a secret of users.file. */
-	FRONT_SECRET_NONE,
-	FRONT_SECRET_NEWEST,
-	FRONT_SECRET_OLD,
-};
-
-/* This sums up all connections that one machine has to one protocol as one user. Those with an old
- * secret of that user are summed up apart.
- */
-struct front_client {
-	/* This is the client's IP address, with the port of its busiest connection. */
-	struct node_address address;
-	/* This constant string names the client's protocol. It is NULL in an unused row. */
-	const char *protocol;
-	char user[USER_NAME_SIZE_MAX + 1];
-	/* This is an enum front_secret. */
-	uint8_t secret;
-	uint32_t connection_count;
-	/* This counts the client's requests. front_census_publish() turns it into requests per
-	 * second.
-	 */
-	uint64_t requests;
-	uint64_t held_size;
-	/* This is the weight of the client's busiest connection: the bytes that it holds, plus
-	 * REQUEST_WEIGHT bytes for each of its requests.
-	 */
-	uint64_t heaviest;
-};
-
 /* Creates the node's next front, which the loop of 'core' will run. Returns 0 or -errno. */
 int front_create(struct front_node *node, struct core *core);
 /* Closes all connections, and frees the front. Its thread must have stopped. Accepts NULL. */
@@ -438,10 +402,8 @@ void front_destroy(struct front *front);
  */
 int front_listen(struct front *front, int fd, uint32_t dialect, bool is_tls);
 
-/* Adds the front's busiest clients to 'clients', which has FRONT_CENSUS_CLIENTS rows and is zeroed
- * at first. Any thread may call it.
- */
-void front_read_clients(const struct front *front, struct front_client *clients);
+/* Adds the clients of the front's last census to 'table'. Any thread may call it. */
+void front_read_clients(const struct front *front, uint64_t now_ms, struct census_table table);
 
 /* Returns the mean time between two requests of the slowest connection that follows redirections,
  * by the last census. An idle one counts as 1 ms, and a new one as FRONT_CENSUS_MS. Returns 0 if

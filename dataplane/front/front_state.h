@@ -13,7 +13,6 @@
 #include <sys/socket.h>
 
 #include "dataplane/front/front.h"
-#include "dataplane/front/front_census.h"
 #include "dataplane/front/front_host.h"
 #include "dataplane/front/front_ring.h"
 #include "storage/memory/memory_gauge.h"
@@ -174,7 +173,7 @@ struct front {
 	 */
 	uint64_t aside_size;
 	uint64_t turned_away_ms;
-	struct front_census *census;
+	struct census *census;
 	uint64_t counted_ms;
 	/* The clients were last counted with the set of users that has this serial number. */
 	uint64_t counted_users_serial;

@@ -219,7 +219,7 @@ static void publish(struct session_table *table, struct session *session, uint64
 
 void session_touch(struct session_table *table, uint32_t slot, uint64_t now_ms)
 {
-	table->sessions[slot].touched_ms = now_ms;
+	__atomic_store_n(&table->sessions[slot].touched_ms, now_ms, __ATOMIC_RELAXED);
 	age_list_renew(&table->ages, slot);
 }
 
@@ -257,6 +257,9 @@ static uint32_t take_idle(struct session_table *table, uint64_t now_ms)
 			return NONE;
 		if (now_ms - session->touched_ms >= session->idle_min_ms &&
 		    !is_renewed_by_others(table, slot, now_ms)) {
+			__atomic_store_n(&table->replaced_ms,
+					 RTE_MAX(table->replaced_ms, session->touched_ms),
+					 __ATOMIC_RELAXED);
 			take_out(table, slot);
 			return slot;
 		}
@@ -270,7 +273,7 @@ static uint32_t take_slot(struct session_table *table, uint64_t now_ms)
 	uint32_t slot = table->free;
 
 	if (slot == NONE && table->untouched < table->count_max)
-		return table->untouched++;
+		return __atomic_fetch_add(&table->untouched, 1, __ATOMIC_RELAXED);
 	if (slot == NONE)
 		return take_idle(table, now_ms);
 	table->free = table->sessions[slot].next;
@@ -298,7 +301,7 @@ static uint32_t open_session(struct session_table *table, uint64_t endpoint,
 	session->client_nonce = greeting->client_nonce;
 	session->idle_min_ms = idle_min_ms(greeting->repeat_ms);
 	memset(session->nonces_ended, 0, sizeof(session->nonces_ended));
-	session->touched_ms = now_ms;
+	__atomic_store_n(&session->touched_ms, now_ms, __ATOMIC_RELAXED);
 	__atomic_store_n(&session->foreign_touched_ms, 0, __ATOMIC_RELAXED);
 	session->next = *bucket;
 	*bucket = slot;
@@ -373,6 +376,11 @@ enum session_hello_result session_challenge(struct session_table *table,
 	return SESSION_GRANTED;
 }
 
+static uint32_t id_of(const struct session_table *table, uint32_t slot)
+{
+	return (table->worker << SESSION_WORKER_SHIFT) + slot + 1;
+}
+
 enum session_hello_result session_grant(struct session_table *table,
 					const struct session_greeting *greeting, bool is_sealed,
 					uint64_t now_ms, struct session_answer *answer)
@@ -381,7 +389,7 @@ enum session_hello_result session_grant(struct session_table *table,
 
 	if (slot == NONE)
 		return SESSION_TABLE_FULL;
-	answer->session_id = (table->worker << SESSION_WORKER_SHIFT) + slot + 1;
+	answer->session_id = id_of(table, slot);
 	answer->token = table->sessions[slot].token;
 	answer->challenge = greeting->challenge;
 	return SESSION_GRANTED;
@@ -400,13 +408,40 @@ void session_end(struct session_table *table, uint32_t session_id)
 	end_slot(table, session_slot(table, session_id));
 }
 
-static struct node_address client_of(const struct session_table *table, uint32_t slot)
+static struct node_address client_of(const struct session_table *table, uint32_t slot,
+				     uint64_t endpoint)
 {
-	const uint64_t endpoint = table->sessions[slot].endpoint;
+	uint64_t ipv6[2];
 
-	if (table->ipv6s)
-		return node_address_of_ip((const uint8_t *)table->ipv6s[slot], (uint16_t)endpoint);
-	return node_address_ipv4((uint32_t)(endpoint >> 16), (uint16_t)endpoint);
+	if (!table->ipv6s)
+		return node_address_ipv4((uint32_t)(endpoint >> 16), (uint16_t)endpoint);
+	for (uint32_t i = 0; i < 2; i++)
+		ipv6[i] = __atomic_load_n(&table->ipv6s[slot][i], __ATOMIC_ACQUIRE);
+	return node_address_of_ip((const uint8_t *)ipv6, (uint16_t)endpoint);
+}
+
+uint32_t session_slot_end(const struct session_table *table)
+{
+	return __atomic_load_n(&table->untouched, __ATOMIC_RELAXED);
+}
+
+/* The token is read first and last, for the reason that session_check_foreign() gives. */
+bool session_read(const struct session_table *table, uint32_t slot, struct session_copy *copy)
+{
+	const struct session *session = &table->sessions[slot];
+	const uint64_t token = __atomic_load_n(&session->token, __ATOMIC_ACQUIRE);
+	const uint64_t endpoint = __atomic_load_n(&session->endpoint, __ATOMIC_ACQUIRE);
+	const uint64_t own_ms = __atomic_load_n(&session->touched_ms, __ATOMIC_RELAXED);
+	const uint64_t foreign_ms = __atomic_load_n(&session->foreign_touched_ms, __ATOMIC_RELAXED);
+
+	*copy = (struct session_copy){
+		.id = id_of(table, slot),
+		.token = token,
+		.client = client_of(table, slot, endpoint),
+		.is_sealed = (endpoint & SESSION_ENDPOINT_SEALED) != 0,
+		.touched_ms = RTE_MAX(own_ms, foreign_ms),
+	};
+	return token != 0 && session_is_open(table, copy->id, token);
 }
 
 void session_end_unadmitted(struct session_table *table,
@@ -414,12 +449,17 @@ void session_end_unadmitted(struct session_table *table,
 			    const void *context)
 {
 	for (uint32_t slot = 0; slot < table->untouched && table->clear_count > 0; slot++) {
-		const struct session *session = &table->sessions[slot];
+		struct session_copy session;
 
-		if (session->token != 0 && !(session->endpoint & SESSION_ENDPOINT_SEALED) &&
-		    !is_admitted(context, client_of(table, slot)))
+		if (session_read(table, slot, &session) && !session.is_sealed &&
+		    !is_admitted(context, session.client))
 			end_slot(table, slot);
 	}
+}
+
+uint64_t session_replaced_ms(const struct session_table *table)
+{
+	return __atomic_load_n(&table->replaced_ms, __ATOMIC_RELAXED);
 }
 
 bool session_check_ipv6(const struct session_table *table, uint32_t session_id, uint64_t token,

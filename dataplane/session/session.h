@@ -17,6 +17,8 @@
  */
 #define SESSION_COUNT_DEFAULT 16384u
 #define SESSION_COUNT_MAX 0x00ffffffu
+/* A session takes at most so many bytes, with its places in the index and in that order. */
+#define SESSION_BYTES 80u
 
 /* How long one challenge secret signs; the one before it is still accepted. */
 #define SESSION_SECRET_PERIOD_MS 120000u
@@ -59,7 +61,7 @@ struct session {
 	uint64_t token;    /* 0 = free. Naturally atomic; a grant clears it first, sets it last */
 	uint64_t endpoint; /* session_endpoint(), and SESSION_ENDPOINT_SEALED. Naturally atomic */
 	uint64_t client_nonce;       /* of the HELLO it was granted to */
-	uint64_t touched_ms;         /* last use, to SESSION_TOUCH_MS */
+	uint64_t touched_ms;         /* last use, to SESSION_TOUCH_MS. Naturally atomic */
 	uint64_t foreign_touched_ms; /* last use by another worker, likewise. Naturally atomic */
 	uint32_t next;               /* slot in the same bucket, or free after this one */
 	uint32_t idle_min_ms;        /* it is not replaced before */
@@ -67,9 +69,8 @@ struct session {
 } __attribute__((aligned(64)));
 static_assert(sizeof(struct session) == 64, "one cache line");
 
-/* Thread safety: one worker owns a table and calls everything. session_check_foreign(), session_check_ipv6()
- * and session_count() alone may be called by any thread while the table lives. Fields are for this
- * module.
+/* Thread safety: one worker owns a table and calls everything. Other threads may call the functions
+ * that say so, while the table lives. Fields are for this module.
  */
 struct session_table {
 	struct session *sessions;
@@ -81,7 +82,8 @@ struct session_table {
 	uint32_t count;     /* naturally atomic */
 	uint32_t clear_count; /* of those, the ones that are not sealed; likewise */
 	uint32_t free;      /* first free slot that was used before */
-	uint32_t untouched; /* slots from this one on never were, and need not be resident */
+	/* Slots from this one on never were, and need not be resident. It is naturally atomic. */
+	uint32_t untouched;
 	uint32_t worker;
 	uint64_t tokens_drawn;
 	uint64_t secret_epoch; /* now_ms / SESSION_SECRET_PERIOD_MS when 'secret' was drawn */
@@ -92,6 +94,7 @@ struct session_table {
 	struct siphash_key index_root;
 	uint64_t refusals_filled_ms;
 	uint64_t refusals_left; /* in thousandths */
+	uint64_t replaced_ms;   /* See session_replaced_ms(). It is naturally atomic. */
 	struct age_list ages;
 	void *memory; /* of 'sessions' */
 };
@@ -109,6 +112,29 @@ int session_table_use_ipv6(struct session_table *table);
 /* Sessions open now. Any thread. */
 uint32_t session_count(const struct session_table *table);
 uint32_t session_clear_count(const struct session_table *table);
+
+/* Describes an open session to another thread than its worker's. */
+struct session_copy {
+	uint32_t id;
+	uint64_t token;
+	struct node_address client;
+	bool is_sealed;
+	/* Any worker last used the session at this time, or up to SESSION_TOUCH_MS later. */
+	uint64_t touched_ms;
+};
+
+/* Returns the number of slots that have ever had a session. Any thread may call it. */
+uint32_t session_slot_end(const struct session_table *table);
+
+/* Copies the session in 'slot'. Returns false if the slot is free, or is being granted just now. Any
+ * thread may call it.
+ */
+bool session_read(const struct session_table *table, uint32_t slot, struct session_copy *copy);
+
+/* Returns the latest time at which a session was used that the full table has replaced since, or 0.
+ * Any thread may call it.
+ */
+uint64_t session_replaced_ms(const struct session_table *table);
 
 enum session_hello_result {
 	SESSION_CHALLENGED,  /* answer->challenge is to be echoed */

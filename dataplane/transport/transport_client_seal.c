@@ -22,7 +22,7 @@ static_assert(WORKER_COUNT_MAX << SESSION_WORKER_SHIFT <= WIRE_SESSION_SEALED &&
 /* At most so many bytes of a frame's buffer are fetched ahead. */
 #define FRAME_AHEAD_SIZE 1024u
 
-/* Holds the key and the user of a client's encrypted session. Any worker reads 'token', 'proof' and
+/* Holds the key and the user of a client's encrypted session. Any thread reads 'token', 'proof' and
  * 'key' under RCU. The rest belongs to the worker that granted the session.
  */
 struct sealed_session {
@@ -366,17 +366,22 @@ static enum drop_reason judge_request(struct core *core, struct sealed_session *
 										  : DROP_NONE;
 }
 
-const struct user *client_seal_user(const struct core *core, const struct packet_view *view)
+const struct user_proof *client_seal_proof(const struct core *core, uint32_t id, uint64_t token)
 {
-	const uint32_t id = view->wire.session_id;
 	const struct sealed_session *session;
 
 	if (!(id & WIRE_SESSION_SEALED) || !access_of(core))
-		return NULL;
+		return nullptr;
 	session = find(core->shared->cores[session_worker(id & ~WIRE_SESSION_SEALED)], id);
-	return session && session->token == view->wire.token
-		       ? users_find(access_of(core)->users, &session->proof)
-		       : NULL;
+	return session && session->token == token ? &session->proof : nullptr;
+}
+
+const struct user *client_seal_user(const struct core *core, const struct packet_view *view)
+{
+	const struct user_proof *proof =
+		client_seal_proof(core, view->wire.session_id, view->wire.token);
+
+	return proof ? users_find(access_of(core)->users, proof) : nullptr;
 }
 
 /* ---- opening ---- */

@@ -74,6 +74,11 @@ void client_seal_decrypt(const struct core *core, struct packet_view *views,
  */
 bool client_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_view *view);
 
+/* Returns the proof with which a session of this node was opened, or NULL if the session is in clear
+ * or was replaced. Any RCU reader may call it, and may use the proof until its next quiescent state.
+ */
+const struct user_proof *client_seal_proof(const struct core *core, uint32_t id, uint64_t token);
+
 /* Returns the user who sent a decrypted datagram, or NULL if the session is in clear or was
  * replaced, or if the user was removed. Any worker may call it.
  */

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/transport/transport_client_seal.h"
 #include "dataplane/wire/wire_opcode.h"
 
 /* After a worker's pause, at most this many full bursts count as having arrived during the pause.
@@ -20,7 +21,7 @@ int request_watch_create(struct request_watch **result, const struct core_clock 
 
 	if (posix_memalign((void **)&watch, 64, sizeof(*watch)) != 0)
 		return -ENOMEM;
-	memset(watch, 0, offsetof(struct request_watch, notes));
+	memset(watch, 0, offsetof(struct request_watch, senders.samples));
 	watch->pause_ticks =
 		clock->anchor_ticks * REQUEST_PAUSE_US / (CORE_CLOCK_ANCHOR_NS / 1000u);
 	watch->slow_ticks = UINT64_MAX;
@@ -80,6 +81,45 @@ static void fill_note(const struct core *core, struct request_note *note,
 	memcpy(note->key, op->key, op->key_size);
 }
 
+static void plan_samples(struct core *core)
+{
+	struct request_watch *watch = core->watch;
+
+	watch->sample_due_ms = core->shared->skips_samples
+				       ? watch->senders_due_ms
+				       : RTE_MIN(watch->keys_due_ms, watch->senders_due_ms);
+}
+
+uint32_t request_watch_datagrams(const struct core *core)
+{
+	return (uint32_t)(core_counter_read(&core->counters, COUNT_REQUESTS) +
+			  core_counter_read(&core->counters, COUNT_FORWARDS_SENT));
+}
+
+/* The datagrams of nodes are sampled too, because request_watch_datagrams() includes them. */
+void request_watch_note_sender(struct core *core, const struct packet_view *view)
+{
+	struct request_watch *watch = core->watch;
+	struct request_sender sample = { .datagrams_before = watch->datagrams_before };
+
+	if (!(core->watching & REQUEST_WATCH_SENDERS))
+		return;
+	if (!view->is_forwarded && !view->is_local) {
+		const struct user_proof *proof =
+			client_seal_proof(core, view->wire.session_id, view->wire.token);
+
+		sample.address = packet_client(&core->shared->local, view);
+		/* A session that was replaced meanwhile must not be taken for one in clear. */
+		if (proof || !(view->wire.session_id & WIRE_SESSION_SEALED))
+			sample.op_count = view->wire.op_count;
+		if (proof)
+			sample.proof = *proof;
+	}
+	request_senders_add(&watch->senders, &sample);
+	watch->senders_due_ms += REQUEST_SAMPLE_MS;
+	plan_samples(core);
+}
+
 static void note_operation(struct core *core, const struct packet_view *view,
 			   const struct wire_request_op *op, bool is_executed)
 {
@@ -93,12 +133,16 @@ static void note_operation(struct core *core, const struct packet_view *view,
 		return;
 	fill_note(core, &note, REQUEST_NOTE_KEY, view, op);
 	publish(watch, &note, REQUEST_SAMPLES_MAX);
-	watch->sample_due_ms += REQUEST_SAMPLE_MS;
+	watch->keys_due_ms += REQUEST_SAMPLE_MS;
+	plan_samples(core);
 }
 
 void request_watch_note(struct core *core, const struct request *request, uint32_t first,
 			uint32_t end)
 {
+	/* A request of several batches comes here for each, and has no answer yet at the first. */
+	if (request->view->wire.op_count <= SHARD_BATCH_MAX || request->at == request->reply)
+		request_watch_note_sender(core, request->view);
 	for (uint32_t i = first; i < end; i++)
 		note_operation(core, request->view, &core->batch.ops[i].wire,
 			       core->batch.ops[i].refusal == WIRE_OK);
@@ -109,6 +153,7 @@ void request_watch_note_direct(struct core *core, const struct key_ref *keys, ui
 	const struct packet_view view = { .is_local = true,
 					  .source_port = (uint16_t)(core->index + 1) };
 
+	request_watch_note_sender(core, &view);
 	for (const struct key_ref *key = keys; key < keys + count; key++) {
 		const struct wire_request_op op = { .opcode = WIRE_GET,
 						    .key = key->bytes,
@@ -161,7 +206,22 @@ void request_watch_slice(struct core *core, uint64_t ticks)
 				 request_time_bucket(ns), ns, 1);
 }
 
-/* Starts timing the next requests, and decides whether to note their keys. They arrived an
+static __rte_noinline void begin_samples(struct core *core)
+{
+	struct request_watch *watch = core->watch;
+
+	if (core->now_ms >= watch->keys_due_ms && !core->shared->skips_samples) {
+		core->watching |= REQUEST_WATCH_KEYS;
+		watch->keys_due_ms = core->now_ms;
+	}
+	if (core->now_ms >= watch->senders_due_ms) {
+		core->watching |= REQUEST_WATCH_SENDERS;
+		watch->senders_due_ms = core->now_ms;
+		watch->datagrams_before = request_watch_datagrams(core);
+	}
+}
+
+/* Starts timing the next requests, and decides whether to sample them. They arrived an
  * estimated 'ticks' before 'tsc', and at most 'ticks_max' before it.
  */
 static void begin(struct core *core, uint64_t tsc, uint64_t ticks, uint64_t ticks_max)
@@ -171,12 +231,10 @@ static void begin(struct core *core, uint64_t tsc, uint64_t ticks, uint64_t tick
 	core->arrived_tsc = tsc - ticks;
 	watch->earliest_tsc = tsc - ticks_max;
 	core->watching = 0;
-	if (unlikely(core->now_ms >= watch->sample_due_ms && !core->shared->skips_samples)) {
-		core->watching = REQUEST_WATCH_KEYS;
-		watch->sample_due_ms = core->now_ms;
-	}
 	if (unlikely(ticks_max >= slow_ticks(watch)))
-		core->watching |= REQUEST_WATCH_SLOW;
+		core->watching = REQUEST_WATCH_SLOW;
+	if (unlikely(core->now_ms >= watch->sample_due_ms))
+		begin_samples(core);
 }
 
 void request_watch_burst(struct core *core, uint64_t tsc, uint32_t count)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What a worker notes of its requests for those who look at the node: how long they take, some of
- * their keys, and slow ones.
+ * their keys and senders, and slow ones.
  */
 #ifndef DATAPLANE_WORKER_REQUEST_WATCH_H
 #define DATAPLANE_WORKER_REQUEST_WATCH_H
@@ -11,6 +11,7 @@
 
 #include "dataplane/core/core_state.h"
 #include "dataplane/worker/request_note.h"
+#include "dataplane/worker/request_senders.h"
 #include "dataplane/worker/request_times.h"
 
 /* A datagram does not say when it came. It was not there when the worker last looked, and it is
@@ -35,7 +36,9 @@
 /* Sampled keys may fill this many of a worker's notes. The rest is kept for slow requests. */
 #define REQUEST_SAMPLES_MAX (REQUEST_NOTES_MAX / 4u * 3u)
 
-/* After the keys of a burst were sampled, sampling pauses this long for each sampled key. */
+/* After the keys of a burst were sampled, their sampling pauses this long for each sampled key. That
+ * of senders pauses as long for each sampled datagram.
+ */
 #define REQUEST_SAMPLE_MS 3u
 
 /* These bits of core->watching say whether the present requests are noted as samples, or as slow.
@@ -43,12 +46,13 @@
 enum request_watching {
 	REQUEST_WATCH_KEYS = 0x01,
 	REQUEST_WATCH_SLOW = 0x02,
+	REQUEST_WATCH_SENDERS = 0x04,
 };
 
 /* Holds one core's request times, and its notes of sampled and slow requests.
  *
  * Thread safety: any thread may read 'times' and 'busy_*', and set 'slow_ticks', atomically. The
- * reader of the notes owns 'taken'. The core owns the rest.
+ * reader of the notes owns 'taken', and its side of 'senders'. The core owns the rest.
  */
 struct request_watch {
 	/* This is when the present turn began. */
@@ -66,7 +70,7 @@ struct request_watch {
 	uint64_t pause_ticks;
 	/* A request that takes so long is slow. With UINT64_MAX none is. */
 	uint64_t slow_ticks;
-	/* The next sample is due at this time, by the core's clock. */
+	/* The next sample of either kind is due at this time, by the core's clock. */
 	uint64_t sample_due_ms;
 	/* These sum up the time of the turns that did work, and the packets that they found. */
 	uint64_t busy_ticks, busy_packets;
@@ -75,6 +79,10 @@ struct request_watch {
 	/* Each entry counts the operations of one opcode whose times are in the histograms already.
 	 */
 	uint64_t seen[REQUEST_TIME_OPERATIONS];
+	uint64_t keys_due_ms;
+	uint64_t senders_due_ms;
+	/* This is request_watch_datagrams() before the burst whose senders are being sampled. */
+	uint32_t datagrams_before;
 	/* This is the slow request of the present burst, unless its request_count is 0. */
 	struct request_note slow;
 	struct request_times times;
@@ -83,6 +91,7 @@ struct request_watch {
 	_Alignas(64) uint32_t noted;
 	/* This counts the notes that the control thread has read. Only that thread writes it. */
 	_Alignas(64) uint32_t taken;
+	struct request_senders senders;
 	struct request_note notes[REQUEST_NOTES_MAX];
 };
 
@@ -168,10 +177,18 @@ void request_watch_slice(struct core *core, uint64_t ticks);
 void request_watch_note(struct core *core, const struct request *request, uint32_t first,
 			uint32_t end);
 
+/* Notes the sender of a request that is executed or forwarded, if senders are being sampled. Call it
+ * before the datagram changes, if core->watching is not 0.
+ */
+void request_watch_note_sender(struct core *core, const struct packet_view *view);
+
 /* Notes keys as sampled or slow that a front has read directly, by worker_direct_read.h. */
 void request_watch_note_direct(struct core *core, const struct key_ref *keys, uint32_t count);
 
 /* ---- for the control thread ---- */
+
+/* Returns how many requests the core has executed or forwarded, modulo 2^32. Any thread may ask. */
+uint32_t request_watch_datagrams(const struct core *core);
 
 /* From now on a request that takes 'us' or longer is slow; 0 = none is. Any thread. */
 void request_watch_set_slow(struct request_watch *watch, uint32_t us);

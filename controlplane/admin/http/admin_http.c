@@ -331,6 +331,16 @@ static const struct counter_row counter_rows[] = {
 
 const struct counter_table admin_http_counter_table = { counter_rows, sizeof(counter_rows) / sizeof(counter_rows[0]) };
 
+void admin_http_end_client_period(struct admin_http *http, uint64_t ms)
+{
+	http_server_end_client_period(http->server, ms);
+}
+
+void admin_http_read_clients(const struct admin_http *http, struct census_table table)
+{
+	http_server_read_clients(http->server, table);
+}
+
 void admin_http_counters(const struct admin_http *http, uint64_t *values)
 {
 	const struct http_counts counts =

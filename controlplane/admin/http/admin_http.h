@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "controlplane/util/log.h"
+#include "dataplane/access/access_census.h"
 #include "dataplane/access/access_gate.h"
 #include "controlplane/util/secret_file.h"
 #include "dataplane/core/counter_table.h"
@@ -227,6 +228,14 @@ struct admin_call {
 };
 void admin_http_call(const struct admin_http *http, const struct admin_call *call,
 		     struct admin_reply *reply);
+
+/* Ends the period of 'ms' milliseconds, at least 1, whose rates admin_http_read_clients() shows. */
+void admin_http_end_client_period(struct admin_http *http, uint64_t ms);
+
+/* Adds the open connections, and the requests of the last period, to 'table'. Probes and refused
+ * requests do not count.
+ */
+void admin_http_read_clients(const struct admin_http *http, struct census_table table);
 
 /* Fills the values of the table's rows. 'http' may be NULL: all are 0 then. */
 extern const struct counter_table admin_http_counter_table;

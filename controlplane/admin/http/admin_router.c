@@ -324,9 +324,11 @@ bool admin_router_judge(const struct admin_router *router, const struct admin_ca
 		.is_command = to.route && !to.table->is_raw && call->method != ADMIN_GET &&
 			      !is_routine(to.route),
 	};
+	if (to.request.user)
+		verdict->proof = to.request.user->proof;
 	if (to.request.user || (router->token.size && is_token_right(router, call->authorization)))
 		snprintf(verdict->user, sizeof(verdict->user), "%s",
-			 to.request.user ? to.request.user->name : "(token)");
+			 to.request.user ? to.request.user->name : ADMIN_TOKEN_USER);
 	return is_admitted;
 }
 

@@ -9,6 +9,8 @@
 #define ADMIN_ROUTE_TABLES_MAX 16u
 /* While JSON is parsed, a string is in the body, twice in the parser, and in the result. */
 #define ADMIN_JSON_COPIES 4u
+/* The log and the list of clients show this for a client that has sent admin.token_file's token. */
+#define ADMIN_TOKEN_USER "(token)"
 
 struct admin_route_table {
 	const struct admin_route *routes;
@@ -32,6 +34,7 @@ struct admin_router {
 /* What the head of a request tells. */
 struct admin_verdict {
 	char user[USER_NAME_SIZE_MAX + 1]; /* "": nobody has logged in */
+	struct user_proof proof;           /* all zeros unless that is a user of users.file */
 	const char *route; /* the path as its table has it, so without a key; NULL: it is unknown */
 	size_t body_size_max;
 	bool is_json; /* its body will be parsed */

@@ -223,6 +223,30 @@ static void read_body(struct connection *connection, uint64_t size)
 		http_connection_refuse_for_memory(connection);
 }
 
+struct census_client http_connection_client(const struct connection *connection)
+{
+	static const char protocol[] = "http";
+	const struct users *users = connection->server->options.router->users;
+	struct census_client client = { .address = connection->client, .protocol = protocol };
+
+	if (users && connection->proof.kind != USER_BY_NOTHING)
+		census_client_set_user(&client, users_find(users, &connection->proof));
+	else if (connection->has_login)
+		snprintf(client.user, sizeof(client.user), ADMIN_TOKEN_USER);
+	return client;
+}
+
+static void count_request(struct connection *connection)
+{
+	struct census_client client;
+
+	connection->proof = connection->verdict.proof;
+	connection->has_login = connection->verdict.user[0] != '\0';
+	client = http_connection_client(connection);
+	client.requests = 1;
+	census_add(connection->server->census, client);
+}
+
 /* A refused request without a body is read to its end, so that its connection can stay. */
 static void judge_head(struct connection *connection)
 {
@@ -234,6 +258,8 @@ static void judge_head(struct connection *connection)
 	connection->is_admitted = admin_router_judge(options->router, &request->call,
 						     &connection->verdict, &connection->reply);
 	connection->is_known = connection->is_admitted && !connection->verdict.is_probe;
+	if (connection->is_known)
+		count_request(connection);
 	if (connection->verdict.is_probe && connection->tls)
 		options->note_prober(options->context, connection->client);
 	if (has_body && !connection->is_admitted) {

@@ -8,6 +8,9 @@
 /* Whether no reply can reach the client any more. */
 bool http_connection_is_broken(const struct connection *connection);
 
+/* Returns the client of the connection's last request, without any count. */
+struct census_client http_connection_client(const struct connection *connection);
+
 /* Sends what is in 'reply'. */
 void http_connection_begin_reply(struct connection *connection);
 

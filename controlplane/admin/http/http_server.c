@@ -425,7 +425,9 @@ struct http_server *http_server_create(struct event_base *base,
 			event_new(base, server->epoll, EV_READ | EV_PERSIST, on_turn, server);
 	server->turn = evtimer_new(base, on_turn, server);
 	server->look = event_new(base, -1, EV_PERSIST, on_look, server);
-	if (server->news && server->turn && server->look && event_add(server->news, NULL) == 0)
+	server->census = census_create();
+	if (server->news && server->turn && server->look && server->census &&
+	    event_add(server->news, NULL) == 0)
 		return server;
 	http_server_destroy(server);
 	return NULL;
@@ -445,6 +447,7 @@ void http_server_destroy(struct http_server *server)
 		event_free(server->look);
 	if (server->epoll >= 0)
 		close(server->epoll);
+	census_destroy(server->census);
 	free(server);
 }
 
@@ -473,6 +476,30 @@ bool http_server_is_busy(const struct http_server *server)
 			return true;
 	}
 	return false;
+}
+
+void http_server_end_client_period(struct http_server *server, uint64_t ms)
+{
+	census_publish(server->census, now_ms_of(server), ms);
+}
+
+void http_server_read_clients(const struct http_server *server, struct census_table table)
+{
+	const uint64_t now_ms = now_ms_of(server);
+	struct http_share *share;
+
+	census_read(server->census, now_ms, table);
+	TAILQ_FOREACH (share, &server->memory.all, among_all) {
+		struct census_client client;
+
+		if (!connection_of(share)->is_known)
+			continue;
+		client = http_connection_client(connection_of(share));
+		client.connection_count = 1;
+		client.held_size = share->small_size + share->large_size;
+		client.idle_ms = now_ms - share->progress_ms;
+		census_table_add(table, client);
+	}
 }
 
 struct http_counts http_server_counts(const struct http_server *server)

@@ -63,6 +63,10 @@ void http_server_wind_down(struct http_server *server);
 /* Returns whether input may be unread, or a request is not answered to its last byte. */
 bool http_server_is_busy(const struct http_server *server);
 
+/* admin_http.h describes these two. */
+void http_server_end_client_period(struct http_server *server, uint64_t ms);
+void http_server_read_clients(const struct http_server *server, struct census_table table);
+
 struct http_counts http_server_counts(const struct http_server *server);
 
 #endif

@@ -45,6 +45,9 @@ struct connection {
 	size_t input_at, input_size;
 	struct http_request request;
 	struct admin_verdict verdict;
+	/* These describe the login of its last request, which counts if 'is_known'. */
+	struct user_proof proof;
+	bool has_login;
 	struct evbuffer *output;
 	size_t reply_size;  /* its memory is freed only with its last byte */
 	size_t socket_size; /* unread and unsent bytes in the kernel, when it last had to wait */
@@ -62,6 +65,7 @@ struct http_server {
 	uint32_t last_queue; /* whose request got the last place */
 	struct http_memory memory;
 	struct http_counts counts;
+	struct census *census; /* This counts the requests of each client. */
 	struct admin_lender lender;
 	uint64_t gauged_ms;     /* when the server last asked the gauge */
 	uint64_t held_size_max; /* for memory_gauge_note_held() */

@@ -5,6 +5,7 @@
 
 #include "controlplane/admin/http/admin_http.h"
 #include "controlplane/admin/admin_relay.h"
+#include "controlplane/admin/client_survey.h"
 #include "controlplane/admin/request_log.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/node_watch.h"
@@ -12,7 +13,6 @@
 #include "controlplane/placement/balance/balancer.h"
 #include "controlplane/snapshot/snapshot_scheduler.h"
 
-struct front_node;
 struct security_routes;
 
 /* What the routes look at: their context; borrowed. */
@@ -20,6 +20,7 @@ struct inspection {
 	const struct dataplane *dataplane;
 	const struct node_watch *watch;
 	struct request_log *log;
+	struct client_survey *clients; /* NULL once the node stops */
 	const struct cluster *cluster;
 	const struct migrator *migrator;
 	struct admin_relay *relay;              /* NULL without a bus */
@@ -28,7 +29,6 @@ struct inspection {
 	const struct balancer *balancer;        /* NULL = none */
 	double (*read_throttled_s)(void);       /* by a limit of CPU time; NULL = never */
 	const struct security_routes *security; /* NULL = none */
-	const struct front_node *front;         /* NULL: no TCP port is open */
 	/* The node has a port for each of these protocols. */
 	bool serves_memcached;
 	bool serves_resp;

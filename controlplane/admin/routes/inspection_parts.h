@@ -12,6 +12,7 @@
 #define PATH_TAGS "/v1/tags"
 #define PATH_TAGS_HERE "/v1/tags/local"
 #define PATH_CLIENTS "/v1/clients"
+#define PATH_CLIENTS_ALL "/v1/clients/all"
 #define PATH_CLIENTS_HERE "/v1/clients/local"
 #define PATH_SLOW "/v1/slow"
 #define PATH_SLOW_HERE "/v1/slow/local"
@@ -29,6 +30,13 @@ void inspection_ask_all(struct inspection *inspection, const struct admin_questi
 /* "nodes" of such a reply: of each its name, and why it has not answered, or null. */
 json_t *inspection_nodes_json(const json_t *answers);
 
+/* Merges the array 'list' of all answers, and gives each object its "node". Returns the 'count_max'
+ * whose number 'by' is largest, or NULL without memory. Of equal ones, that with the smaller number
+ * 'then_by' comes first, unless this is NULL.
+ */
+json_t *inspection_merge_lists(const json_t *answers, const char *list, const char *by,
+			       const char *then_by, size_t count_max);
+
 /* A 'finish' whose reply is {"nodes"}, where each also has all that it has said. */
 void inspection_list_nodes(void *context, json_t *answers, struct admin_reply *reply);
 
@@ -38,14 +46,17 @@ void inspect_latency(void *context, const struct admin_request *request, struct 
 void inspect_hot(void *context, const struct admin_request *request, struct admin_reply *reply);
 void inspect_hot_here(void *context, const struct admin_request *request,
 		      struct admin_reply *reply);
-void inspect_clients(void *context, const struct admin_request *request, struct admin_reply *reply);
-void inspect_clients_here(void *context, const struct admin_request *request,
-			  struct admin_reply *reply);
 void inspect_slow(void *context, const struct admin_request *request, struct admin_reply *reply);
 void inspect_slow_here(void *context, const struct admin_request *request,
 		       struct admin_reply *reply);
 void set_slow(void *context, const struct admin_request *request, struct admin_reply *reply);
 void set_slow_here(void *context, const struct admin_request *request, struct admin_reply *reply);
+
+/* --- client_routes.c --- */
+
+void inspect_clients(void *context, const struct admin_request *request, struct admin_reply *reply);
+void inspect_clients_here(void *context, const struct admin_request *request,
+			  struct admin_reply *reply);
 
 /* --- tag_routes.c --- */
 

@@ -209,6 +209,7 @@ const struct admin_route inspection_routes[] = {
 	{ ADMIN_GET, PATH_HOT, inspect_hot },
 	{ ADMIN_GET, PATH_TAGS, inspect_tags },
 	{ ADMIN_GET, PATH_CLIENTS, inspect_clients },
+	{ ADMIN_GET, PATH_CLIENTS_ALL, inspect_clients },
 	{ ADMIN_GET, PATH_SLOW, inspect_slow },
 	{ ADMIN_POST, PATH_SLOW, set_slow },
 	{ ADMIN_GET, PATH_MEMORY, inspect_memory },

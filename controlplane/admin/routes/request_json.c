@@ -8,7 +8,6 @@
 
 #include "controlplane/admin/routes/inspection_parts.h"
 #include "controlplane/util/json_bytes.h"
-#include "dataplane/dataplane_front.h"
 #include "controlplane/table/contract.h"
 #include "dataplane/core/request_local.h"
 
@@ -88,54 +87,6 @@ json_t *hot_keys_json(const struct request_log *log, const struct cluster_table 
 			 array);
 }
 
-/* ---- clients ---- */
-
-static json_t *tcp_client_json(const struct front_client *client)
-{
-	static const char *const secrets[] = { [FRONT_SECRET_NEWEST] = "newest",
-					       [FRONT_SECRET_OLD] = "old" };
-	char text[FRONT_CLIENT_TEXT_SIZE];
-	json_t *object = json_pack(
-		"{ss ss si sI sI}", "address", front_client_text(client->address, text), "protocol",
-		client->protocol, "connections", client->connection_count, "requests_per_s",
-		(json_int_t)client->requests, "held_bytes", (json_int_t)client->held_size);
-
-	json_bytes_set(object, "user", client->user, strlen(client->user));
-	json_object_set_new(object, "secret", json_pack("s?", secrets[client->secret]));
-	return object;
-}
-
-/* Whether the client is among the first TCP_CLIENTS_MAX in either order. */
-static bool stands_out(const struct front_client *client, const struct front_client *clients)
-{
-	uint32_t busier = 0, larger = 0;
-
-	for (const struct front_client *other = clients; other < clients + FRONT_CENSUS_CLIENTS;
-	     other++) {
-		const bool wins_tie = other->protocol && other < client;
-
-		busier += other->requests + wins_tie > client->requests;
-		larger += other->held_size + wins_tie > client->held_size;
-	}
-	return busier < TCP_CLIENTS_MAX || larger < TCP_CLIENTS_MAX;
-}
-
-json_t *tcp_clients_json(const struct front_node *front)
-{
-	struct front_client clients[FRONT_CENSUS_CLIENTS];
-	json_t *array = json_array(), *old = json_array();
-
-	if (front)
-		dataplane_front_clients(front, clients);
-	for (uint32_t i = 0; front && i < FRONT_CENSUS_CLIENTS; i++) {
-		if (clients[i].protocol && stands_out(&clients[i], clients))
-			json_array_append_new(array, tcp_client_json(&clients[i]));
-		if (clients[i].secret == FRONT_SECRET_OLD && json_array_size(old) < TCP_CLIENTS_MAX)
-			json_array_append_new(old, tcp_client_json(&clients[i]));
-	}
-	return json_pack("{so so}", "clients", array, "with_old_secret", old);
-}
-
 /* ---- slow requests ---- */
 
 const char *slow_requests_tcp_name(bool serves_memcached, bool serves_resp)
@@ -187,57 +138,6 @@ json_t *slow_requests_json(const struct request_log *log, const char *tcp_name)
 
 /* ---- several nodes ---- */
 
-/* A list of objects that are sorted by one of their numbers, the largest first. */
-struct sorting {
-	size_t count;
-	struct sorted {
-		double by;
-		json_t *object; /* borrowed */
-	} *objects;
-};
-
-static int compare(const void *a, const void *b)
-{
-	double first = ((const struct sorted *)a)->by, second = ((const struct sorted *)b)->by;
-
-	return (first < second) - (first > second);
-}
-
-static void add_node_objects(struct sorting *sorting, const json_t *answer, const char *list,
-			     const char *by)
-{
-	json_t *object;
-	size_t i;
-
-	json_array_foreach(json_object_get(json_object_get(answer, "body"), list), i, object)
-	{
-		json_object_set(object, "node", json_object_get(answer, "name"));
-		sorting->objects[sorting->count++] =
-			(struct sorted){ json_number_value(json_object_get(object, by)), object };
-	}
-}
-
-/* Those of all answers in one array, 'count_max' at most. */
-static json_t *merge(const json_t *answers, const char *list, const char *by, size_t count_max)
-{
-	struct sorting sorting = { 0 };
-	json_t *array = json_array();
-	const json_t *answer;
-	size_t i, count = 0;
-
-	json_array_foreach(answers, i, answer) count +=
-		json_array_size(json_object_get(json_object_get(answer, "body"), list));
-	sorting.objects = calloc(count + 1, sizeof(*sorting.objects));
-	if (!sorting.objects)
-		return array;
-	json_array_foreach(answers, i, answer) add_node_objects(&sorting, answer, list, by);
-	qsort(sorting.objects, sorting.count, sizeof(*sorting.objects), compare);
-	for (i = 0; i < sorting.count && i < count_max; i++)
-		json_array_append(array, sorting.objects[i].object);
-	free(sorting.objects);
-	return array;
-}
-
 json_t *hot_keys_merge_json(const json_t *answers)
 {
 	double per_second = 0;
@@ -246,35 +146,10 @@ json_t *hot_keys_merge_json(const json_t *answers)
 
 	json_array_foreach(answers, i, answer) per_second += json_number_value(
 		json_object_get(json_object_get(answer, "body"), "operations_per_s"));
-	return json_pack("{sf so so}", "operations_per_s", per_second, "keys",
-			 merge(answers, "keys", "per_second", HOT_KEYS_MAX), "nodes",
-			 inspection_nodes_json(answers));
-}
-
-/* Returns the names of the nodes that have not answered. */
-static json_t *unchecked_json(const json_t *answers)
-{
-	json_t *names = json_array();
-	const json_t *answer;
-	size_t i;
-
-	json_array_foreach(answers, i, answer)
-	{
-		if (!json_object_get(json_object_get(answer, "body"), "with_old_secret"))
-			json_array_append(names, json_object_get(answer, "name"));
-	}
-	return names;
-}
-
-json_t *tcp_clients_merge_json(const json_t *answers)
-{
-	return json_pack("{so so so so so}", "by_requests",
-			 merge(answers, "clients", "requests_per_s", TCP_CLIENTS_MAX), "by_memory",
-			 merge(answers, "clients", "held_bytes", TCP_CLIENTS_MAX),
-			 "with_old_secret",
-			 merge(answers, "with_old_secret", "requests_per_s", TCP_CLIENTS_MAX),
-			 "secrets_unchecked", unchecked_json(answers), "nodes",
-			 inspection_nodes_json(answers));
+	return json_pack(
+		"{sf so so}", "operations_per_s", per_second, "keys",
+		inspection_merge_lists(answers, "keys", "per_second", nullptr, HOT_KEYS_MAX),
+		"nodes", inspection_nodes_json(answers));
 }
 
 json_t *slow_requests_merge_json(const json_t *answers)
@@ -282,8 +157,9 @@ json_t *slow_requests_merge_json(const json_t *answers)
 	const json_t *own = json_object_get(json_array_get(answers, 0), "body");
 
 	return json_pack("{sO so so}", "limit_us", json_object_get(own, "limit_us"), "requests",
-			 merge(answers, "requests", "at_unix_ms", SLOW_REQUESTS_MAX), "nodes",
-			 inspection_nodes_json(answers));
+			 inspection_merge_lists(answers, "requests", "at_unix_ms", nullptr,
+						SLOW_REQUESTS_MAX),
+			 "nodes", inspection_nodes_json(answers));
 }
 
 /* ---- the requests of a whole cluster ---- */

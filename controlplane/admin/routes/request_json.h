@@ -51,15 +51,4 @@ json_t *request_rates_json(const struct request_histogram *times, uint64_t ms, d
  */
 json_t *request_rates_merge_json(const json_t *nodes);
 
-#define TCP_CLIENTS_MAX 20u
-
-struct front_node;
-
-/* {"clients", "with_old_secret"}: those of this node's TCP ports. 'front' may be NULL. */
-json_t *tcp_clients_json(const struct front_node *front);
-/* {"by_requests", "by_memory", "with_old_secret", "secrets_unchecked", "nodes"}: each list of clients
- * has TCP_CLIENTS_MAX at most. "secrets_unchecked" names the nodes that "with_old_secret" leaves out.
- */
-json_t *tcp_clients_merge_json(const json_t *answers);
-
 #endif

@@ -42,34 +42,6 @@ void inspect_hot_here(void *context, const struct admin_request *request, struct
 	reply->json = hot_here(context);
 }
 
-/* ---- clients ---- */
-
-static void finish_clients(void *context, json_t *answers, struct admin_reply *reply)
-{
-	(void)context;
-	reply->json = tcp_clients_merge_json(answers);
-}
-
-void inspect_clients(void *context, const struct admin_request *request, struct admin_reply *reply)
-{
-	const struct inspection *inspection = context;
-	const struct admin_question about = { .method = ADMIN_GET,
-					      .path = PATH_CLIENTS_HERE,
-					      .finish = finish_clients };
-
-	(void)request;
-	inspection_ask_all(context, &about, tcp_clients_json(inspection->front), reply);
-}
-
-void inspect_clients_here(void *context, const struct admin_request *request,
-			  struct admin_reply *reply)
-{
-	const struct inspection *inspection = context;
-
-	(void)request;
-	reply->json = tcp_clients_json(inspection->front);
-}
-
 /* ---- slow requests ---- */
 
 static json_t *slow_here(const struct inspection *inspection)

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Commands that look at requests: how long they take, slow ones, keys with the most requests, and who asks. */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/command.h"
 #include "controlplane/ctl/text/duration.h"
+#include "controlplane/ctl/text/json_path.h"
 #include "controlplane/ctl/views/request_view.h"
 
 #define HOT_COUNT_DEFAULT 20u
@@ -123,20 +125,44 @@ static enum ctl_exit run_hot(struct ctl *ctl, int argc, char **argv)
 /* An empty list would let an operator remove a secret, so it counts only if all nodes have looked. */
 static enum ctl_exit judge_old_secrets(struct ctl *ctl, const json_t *reply)
 {
-	const json_t *unchecked = json_object_get(reply, "secrets_unchecked");
+	const json_t *unchecked = json_value_at(reply, "secrets_unchecked");
 	const char *name = json_string_value(json_array_get(unchecked, 0));
 
-	if (json_array_size(json_object_get(reply, "with_old_secret")) > 0 || (unchecked && !name))
+	if (json_array_size(json_value_at(reply, "with_old_secret")) > 0)
 		return CTL_OK;
-	return command_fail(ctl, CTL_ERROR,
-			    "cannot tell who has an old secret, because %s%s does not answer",
-			    name ? "node " : "a node", name ? name : "");
+	if (!unchecked || !json_value_at(reply, "history_s"))
+		return command_fail(ctl, CTL_ERROR,
+				    "cannot tell who has an old secret, because this node is of "
+				    "release 0.7.0, which lists only Redis and memcached clients");
+	if (!name)
+		return CTL_OK;
+	return command_fail(ctl, CTL_ERROR, "cannot tell who has an old secret, because node %s %s",
+			    name, json_text_at(json_find_named(reply, "nodes", name), "gap"));
+}
+
+static enum ctl_exit print_clients(struct ctl *ctl, const json_t *reply, const char *list)
+{
+	const bool by_secret = strcmp(list, "with_old_secret") == 0;
+	const uint64_t count = json_integer_at(reply, "client_count");
+	const size_t shown = json_array_size(json_value_at(reply, list));
+
+	if (ctl->output == CTL_OUTPUT_JSON)
+		return command_print_json(ctl, reply);
+	if ((by_secret ? request_view_old_secrets(reply, ctl->out)
+		       : request_view_clients(reply, list, ctl->is_wide, ctl->out)) != 0)
+		return command_fail(ctl, CTL_ERROR, "out of memory");
+	if (!by_secret && shown < count)
+		fprintf(command_remarks(ctl),
+			"these are %zu of %" PRIu64 " rows; --all shows up to 5,000\n", shown,
+			count);
+	return CTL_OK;
 }
 
 static enum ctl_exit run_clients(struct ctl *ctl, int argc, char **argv)
 {
 	bool by_memory = command_take_word(&argc, argv, "--memory");
 	bool by_secret = command_take_word(&argc, argv, "--old-secrets");
+	bool all = command_take_word(&argc, argv, "--all");
 	const char *list = by_secret ? "with_old_secret" : by_memory ? "by_memory" : "by_requests";
 	json_t *reply = NULL;
 	enum ctl_exit code;
@@ -145,14 +171,11 @@ static enum ctl_exit run_clients(struct ctl *ctl, int argc, char **argv)
 		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	if (by_memory && by_secret)
 		return command_usage(ctl, "choose either --memory or --old-secrets");
-	code = admin_get(ctl, "/v1/clients", &reply);
+	code = admin_get(ctl, all ? "/v1/clients/all" : "/v1/clients", &reply);
 	if (code == CTL_OK && by_secret)
 		code = judge_old_secrets(ctl, reply);
-	if (code == CTL_OK && ctl->output == CTL_OUTPUT_JSON)
-		code = command_print_json(ctl, reply);
-	else if (code == CTL_OK &&
-		 request_view_clients(reply, list, ctl->is_wide || by_secret, ctl->out) != 0)
-		code = command_fail(ctl, CTL_ERROR, "out of memory");
+	if (code == CTL_OK)
+		code = print_clients(ctl, reply, list);
 	json_decref(reply);
 	return code;
 }
@@ -182,16 +205,19 @@ const struct command commands_requests[] = {
 	  "The first 20 keys, or with --all up to 100 that have at least 0.2 % of their node's "
 	  "requests.\n",
 	  run_hot, COMMAND_LOOKS },
-	{ "clients", "[--memory | --old-secrets]",
-	  "show the TCP clients with the most requests or memory",
-	  "The 20 memcached and Redis clients that sent most in the last second;\n"
-	  "--memory: those for which a node holds the most commands, replies and values.\n"
-	  "A row adds up the connections of one host, user and secret to one node and protocol.\n"
-	  "ADDRESS has the port of the connection that weighs most.\n"
+	{ "clients", "[--memory | --old-secrets] [--all]",
+	  "show the clients of all ports, the busiest first",
+	  "The 20 clients that sent most in the last second, or with --all up to 5,000;\n"
+	  "--memory: those for which a node holds the most commands, replies, values and "
+	  "sessions.\n"
+	  "A row adds up the connections or sessions of one host, user and secret to one node and "
+	  "protocol.\n"
+	  "ADDRESS has the port of the one that weighs most. The rates of the protocol data are "
+	  "estimated from samples.\n"
 	  "--wide adds SECRET, which is old if users.file has a later secret for that user, and "
 	  "otherwise newest. "
-	  "--old-secrets lists up to 20 clients with an old one, also idle ones. Clients of HTTP "
-	  "and of the data port are never listed.\n",
+	  "--old-secrets lists the clients with an old one, also idle ones. It fails if it finds "
+	  "none while a member cannot tell.\n",
 	  run_clients, COMMAND_LOOKS },
 	{ 0 },
 };

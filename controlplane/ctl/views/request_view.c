@@ -162,6 +162,19 @@ static void format_user(const struct json_cell *cell)
 	write_bytes_at(cell->row, "user", cell->out);
 }
 
+static const char *seconds_text(char text[TABLE_NUMBER_SIZE], uint64_t seconds)
+{
+	return seconds > 0 ? table_duration(text, seconds * 1000) : "0s";
+}
+
+static void format_idle(const struct json_cell *cell)
+{
+	char text[TABLE_NUMBER_SIZE];
+
+	if (cell->value)
+		fputs(seconds_text(text, json_integer_at(cell->value, "")), cell->out);
+}
+
 static const struct json_column client_columns[] = {
 	{ ">REQUESTS/S", "requests_per_s", .format = json_cell_count },
 	{ ">MEMORY", "held_bytes", .format = json_cell_bytes },
@@ -171,23 +184,78 @@ static const struct json_column client_columns[] = {
 	{ "ADDRESS", "address", .format = json_cell_text },
 	{ "USER", "", .format = format_user },
 	{ "SECRET", "secret", .format = json_cell_text, .is_optional = true },
+	{ ">IDLE", "idle_s", .format = format_idle },
 	{ 0 },
 };
 
-int request_view_clients(const json_t *clients, const char *order, bool is_wide, FILE *out)
+/* Prints the rows of the reply's 'list', if it has any. */
+static int print_client_rows(const json_t *clients, const char *list, bool is_wide, FILE *out)
 {
 	const struct json_table table = { .columns = client_columns,
 					  .has_optional_columns = is_wide,
-					  .rows = json_value_at(clients, order) };
+					  .rows = json_value_at(clients, list) };
+
+	return json_array_size(table.rows) > 0 ? json_table_print(&table, out) : 0;
+}
+
+/* Prints a line for each node whose clients may be missing. */
+static void print_gaps(const json_t *clients, FILE *out)
+{
+	const json_t *nodes = json_value_at(clients, "nodes");
 
 	request_view_silent(clients, out);
-	if (json_array_size(table.rows) > 0)
-		return json_table_print(&table, out);
-	fputs(strcmp(order, "with_old_secret") == 0
-		      ? "no connection to the memcached or Redis port has an old secret\n"
-		      : "no client has used the memcached or Redis port in the last second\n",
+	if (!json_value_at(clients, "history_s"))
+		fputs("this node is of release 0.7.0, which lists only Redis and memcached "
+		      "clients\n",
+		      out);
+	for (size_t i = 0; i < json_array_size(nodes); i++) {
+		const json_t *node = json_array_get(nodes, i);
+
+		if (json_text_at(node, "gap")[0] && !json_text_at(node, "error")[0])
+			printable_line(out, "node %s %s", json_text_at(node, "name"),
+				       json_text_at(node, "gap"));
+	}
+}
+
+int request_view_clients(const json_t *clients, const char *order, bool is_wide, FILE *out)
+{
+	print_gaps(clients, out);
+	if (json_array_size(json_value_at(clients, order)) == 0)
+		fputs("no client is connected\n", out);
+	return print_client_rows(clients, order, is_wide, out);
+}
+
+/* Says that no client has an old secret, and of which clients the nodes cannot know that. */
+static void print_all_clear(const json_t *clients, bool has_silent, FILE *out)
+{
+	char history[TABLE_NUMBER_SIZE];
+
+	fprintf(out, "no connection or %ssession has an old secret\n", has_silent ? "active " : "");
+	if (json_integer_at(clients, "old_secret_count") == 0)
+		fputs("no node has an old secret in its users.file\n", out);
+	else
+		fprintf(out,
+			"the nodes do not know programs that are not connected now, and may have "
+			"forgotten sessions that have been idle for over %s\n",
+			seconds_text(history, json_integer_at(clients, "history_s")));
+}
+
+int request_view_old_secrets(const json_t *clients, FILE *out)
+{
+	const bool has_silent =
+		json_array_size(json_value_at(clients, "silent_with_old_secret")) > 0;
+	int result;
+
+	print_gaps(clients, out);
+	if (json_array_size(json_value_at(clients, "with_old_secret")) == 0)
+		print_all_clear(clients, has_silent, out);
+	result = print_client_rows(clients, "with_old_secret", true, out);
+	if (result != 0 || !has_silent)
+		return result;
+	fputs("\nthese clients with an old secret have been silent for over an hour; they have "
+	      "crashed, or else will be refused once it is removed:\n",
 	      out);
-	return 0;
+	return print_client_rows(clients, "silent_with_old_secret", true, out);
 }
 
 /* ---- hot keys ---- */

@@ -21,6 +21,9 @@ void request_view_silent(const json_t *reply, FILE *out);
  */
 int request_view_clients(const json_t *clients, const char *order, bool is_wide, FILE *out);
 
+/* Prints the clients with an old secret from the same reply. Returns 0, or -ENOMEM. */
+int request_view_old_secrets(const json_t *clients, FILE *out);
+
 /* Returns the advice for one of the tags of /v1/tags, or NULL without memory. The caller frees it. */
 char *request_view_tag_advice(const json_t *tag);
 

@@ -369,13 +369,13 @@ static void a_node_without_a_lease_closes_its_connections(void)
 	close_front();
 }
 
-static struct front_client counted_client(void)
+static struct census_client counted_client(void)
 {
-	struct front_client all[FRONT_CENSUS_CLIENTS] = { 0 };
+	struct census_client all[CENSUS_ROWS] = { 0 };
 	uint32_t i = 0;
 
-	front_read_clients(front, all);
-	while (i < FRONT_CENSUS_CLIENTS - 1 && !all[i].protocol)
+	front_read_clients(front, front->core->now_ms, (struct census_table){ all, CENSUS_ROWS });
+	while (i < CENSUS_ROWS - 1 && !all[i].protocol)
 		i++;
 	return all[i];
 }
@@ -391,6 +391,7 @@ static void the_census_adds_up_the_connections_of_a_client(void)
 	CU_ASSERT(counted_client().requests == 301 && counted_client().connection_count == 3);
 	take_turns(3 * FRONT_CENSUS_MS);
 	CU_ASSERT(counted_client().requests == 0 && counted_client().held_size > LARGE);
+	CU_ASSERT(counted_client().idle_ms > 3 * FRONT_CENSUS_MS);
 	close_front();
 }
 

@@ -166,6 +166,30 @@ static void pass(uint32_t ms)
 	event_base_loop(stage.base, EVLOOP_NONBLOCK);
 }
 
+static void admitted_connections_and_their_requests_are_listed(void)
+{
+	struct census_client rows[16] = {};
+	uint32_t count = 0;
+
+	begin();
+	say(client_with(PUT_SMALL, 0), PUT_SMALL);
+	client_with(PUT_SMALL, 0);
+	client_with(PROBE, 0);
+	client_with("GET /items/a HTTP/1.1\r\n\r\n", 0);
+	pass(500);
+	http_server_end_client_period(stage.server, 500);
+	http_server_read_clients(stage.server, (struct census_table){ rows, 16 });
+	for (const struct census_client *row = rows; row < rows + 16; row++) {
+		if (!row->protocol)
+			continue;
+		count++;
+		CU_ASSERT_STRING_EQUAL(row->user, "(token)");
+		CU_ASSERT(row->connection_count == 2 && row->requests == 6);
+	}
+	CU_ASSERT_EQUAL(count, 1);
+	end();
+}
+
 static void the_head_is_judged_before_the_body(void)
 {
 	int client;
@@ -651,6 +675,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(the_head_is_judged_before_the_body),
+		UNIT_TEST(admitted_connections_and_their_requests_are_listed),
 		UNIT_TEST(chunks_and_heads_have_limits),
 		UNIT_TEST(an_unclear_length_hides_no_request),
 		UNIT_TEST(a_part_of_a_value_is_refused),

@@ -317,9 +317,22 @@ static void no_old_secrets_are_reported_only_if_all_nodes_have_looked(void)
 		enum ctl_exit code;
 		const char *text;
 	} rows[] = {
-		{ "{\"with_old_secret\": [], \"secrets_unchecked\": []}", CTL_OK, "no connection" },
-		{ "{\"with_old_secret\": [], \"secrets_unchecked\": [\"b\"]}", CTL_ERROR,
-		  "node b" },
+		{ "{\"secrets_unchecked\": [], \"history_s\": 90, \"old_secret_count\": 1}", CTL_OK,
+		  "no connection or session has an old secret\nthe nodes do not know programs that "
+		  "are not connected now, and may have forgotten sessions that have been idle for "
+		  "over 1m 30s\n" },
+		{ "{\"secrets_unchecked\": [], \"history_s\": 90, \"old_secret_count\": 0}", CTL_OK,
+		  "no node has an old secret in its users.file" },
+		{ "{\"secrets_unchecked\": [], \"history_s\": 9000, \"silent_with_old_secret\": "
+		  "[{\"address\": \"10.0.0.7:1\", \"secret\": \"old\", \"idle_s\": 7200}]}",
+		  CTL_OK, "10.0.0.7:1  -     old " },
+		{ "{\"secrets_unchecked\": [\"b\"], \"history_s\": 9, \"nodes\": [{\"name\": "
+		  "\"b\", "
+		  "\"gap\": \"does not answer\"}]}",
+		  CTL_ERROR, "because node b does not answer" },
+		/* This is what a node of release 0.7.0 says, whatever its data port has. */
+		{ "{\"with_old_secret\": [], \"secrets_unchecked\": []}", CTL_ERROR,
+		  "release 0.7.0" },
 		{ "{\"by_requests\": []}", CTL_ERROR, "cannot tell who has an old secret" },
 	};
 	struct ctl_run run;

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Adds the censuses of the TCP and HTTP ports to one table, and then the data port's sessions. */
+#include "controlplane/admin/client_survey.h"
+
+#include <stdlib.h>
+
+#include "dataplane/dataplane_front.h"
+
+/* Somebody waits for the findings. HTTP and the relay limit how many do. */
+struct asker {
+	struct asker *next;
+	client_survey_done_fn *done;
+	void *context;
+};
+
+struct client_survey {
+	struct client_survey_options options;
+	struct event *turn;
+	uint64_t period_began_ms;
+	/* This is NULL unless a walk runs, and the fields behind it count only then. */
+	struct asker *askers;
+	struct census_table table;
+	struct client_walk walk;
+	uint32_t old_secret_count;
+};
+
+/* A timer, unlike an event that is made active, lets the loop look at its sockets first. */
+static void plan_turn(const struct client_survey *survey)
+{
+	event_add(survey->turn, &(struct timeval){});
+}
+
+/* Ends the walk, and gives 'findings' to all who wait. */
+static void tell_askers(struct client_survey *survey, const struct client_findings *findings)
+{
+	struct census_client *rows = survey->table.rows;
+	struct asker *next = survey->askers;
+
+	survey->askers = nullptr;
+	survey->table.rows = nullptr;
+	while (next) {
+		struct asker *asker = next;
+
+		next = asker->next;
+		asker->done(asker->context, findings);
+		free(asker);
+	}
+	free(rows);
+}
+
+static void finish_walk(struct client_survey *survey)
+{
+	struct client_findings findings = {
+		.clients = survey->table.rows,
+		.history_ms = dataplane_client_history_ms(survey->options.dataplane),
+		.old_secret_count = survey->old_secret_count,
+	};
+
+	for (uint32_t i = 0; i < survey->table.row_count; i++) {
+		if (findings.clients[i].protocol)
+			findings.clients[findings.count++] = findings.clients[i];
+	}
+	tell_askers(survey, &findings);
+}
+
+static void on_turn(evutil_socket_t, short, void *context)
+{
+	struct client_survey *survey = context;
+	const struct client_survey_options *options = &survey->options;
+
+	if (dataplane_walk_clients(options->dataplane, options->reader, &survey->walk,
+				   survey->table))
+		finish_walk(survey);
+	else
+		plan_turn(survey);
+}
+
+/* Returns false without memory. */
+static bool begin_walk(struct client_survey *survey)
+{
+	const struct client_survey_options *options = &survey->options;
+
+	survey->table.row_count = CLIENT_SURVEY_ROWS;
+	survey->table.rows = calloc(CLIENT_SURVEY_ROWS, sizeof(*survey->table.rows));
+	if (!survey->table.rows)
+		return false;
+	survey->walk = (struct client_walk){};
+	survey->old_secret_count = dataplane_old_secret_count(options->dataplane);
+	if (options->front)
+		dataplane_front_clients(options->front, survey->table);
+	if (*options->http)
+		admin_http_read_clients(*options->http, survey->table);
+	plan_turn(survey);
+	return true;
+}
+
+void client_survey_ask(struct client_survey *survey, client_survey_done_fn *done, void *context)
+{
+	struct asker *asker = survey ? malloc(sizeof(*asker)) : nullptr;
+
+	if (!asker || (!survey->askers && !begin_walk(survey))) {
+		free(asker);
+		done(context, nullptr);
+		return;
+	}
+	*asker = (struct asker){ survey->askers, done, context };
+	survey->askers = asker;
+}
+
+void client_survey_end_period(struct client_survey *survey)
+{
+	const uint64_t ms =
+		survey ? world_now_ms(survey->options.world) - survey->period_began_ms : 0;
+
+	if (ms == 0)
+		return;
+	survey->period_began_ms += ms;
+	dataplane_end_client_period(survey->options.dataplane, ms);
+	if (*survey->options.http)
+		admin_http_end_client_period(*survey->options.http, ms);
+}
+
+struct client_survey *client_survey_create(const struct client_survey_options *options)
+{
+	struct client_survey *survey = calloc(1, sizeof(*survey));
+
+	if (!survey)
+		return nullptr;
+	survey->options = *options;
+	survey->period_began_ms = world_now_ms(options->world);
+	survey->turn = evtimer_new(options->base, on_turn, survey);
+	if (survey->turn)
+		return survey;
+	free(survey);
+	return nullptr;
+}
+
+void client_survey_destroy(struct client_survey *survey)
+{
+	if (!survey)
+		return;
+	tell_askers(survey, nullptr);
+	event_free(survey->turn);
+	free(survey);
+}

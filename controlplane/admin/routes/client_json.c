@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Ranks the clients of a node, and finds the nodes whose lists cannot be relied on. An empty list of
+ * old secrets lets an operator remove them, so a list that lacks memory is never returned.
+ */
+#include "controlplane/admin/routes/client_json.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "controlplane/admin/routes/inspection_parts.h"
+#include "controlplane/util/json_bytes.h"
+#include "dataplane/front/front.h"
+
+/* ---- one node ---- */
+
+static json_t *client_json(const struct census_client *client)
+{
+	static const char *const secrets[] = { [CENSUS_SECRET_NEWEST] = "newest",
+					       [CENSUS_SECRET_OLD] = "old" };
+	char text[FRONT_CLIENT_TEXT_SIZE];
+	json_t *object = json_pack(
+		"{ss ss si sI sI sI ss?}", "address", front_client_text(client->address, text),
+		"protocol", client->protocol, "connections", client->connection_count,
+		"requests_per_s", (json_int_t)client->requests, "held_bytes",
+		(json_int_t)client->held_size, "idle_s", (json_int_t)(client->idle_ms / 1000),
+		"secret", secrets[client->secret]);
+
+	json_bytes_set(object, "user", client->user, strlen(client->user));
+	return object;
+}
+
+static int larger_first(uint64_t a, uint64_t b)
+{
+	return (a < b) - (a > b);
+}
+
+/* Of two clients with equal rates, the one that was active last comes first. */
+static int compare_requests(const void *first, const void *second)
+{
+	const struct census_client *a = first, *b = second;
+
+	return a->requests != b->requests ? larger_first(a->requests, b->requests)
+					  : larger_first(b->idle_ms, a->idle_ms);
+}
+
+static int compare_memory(const void *first, const void *second)
+{
+	const struct census_client *a = first, *b = second;
+
+	return larger_first(a->held_size, b->held_size);
+}
+
+/* Appends the client to 'list'. Returns that, or frees it and returns NULL without memory. */
+static json_t *append_client(json_t *list, const struct census_client *client)
+{
+	if (json_array_append_new(list, client_json(client)) == 0)
+		return list;
+	json_decref(list);
+	return nullptr;
+}
+
+static json_t *list_old(const struct client_findings *findings, bool is_silent, uint32_t rows_max)
+{
+	json_t *list = json_array();
+
+	for (uint32_t i = 0; i < findings->count && json_array_size(list) < rows_max; i++) {
+		const struct census_client *client = &findings->clients[i];
+
+		if (client->secret == CENSUS_SECRET_OLD && client->is_silent == is_silent)
+			list = append_client(list, client);
+	}
+	return list;
+}
+
+/* Lists the first 'rows_max' clients, which are sorted by requests, and as many of the others. These
+ * are the ones with most memory.
+ */
+static json_t *list_heaviest(const struct client_findings *findings, uint32_t rows_max)
+{
+	const uint32_t busy_count = MIN(findings->count, rows_max);
+	json_t *list = json_array();
+
+	qsort(findings->clients + busy_count, findings->count - busy_count,
+	      sizeof(*findings->clients), compare_memory);
+	for (uint32_t i = 0; i < findings->count && i < 2 * rows_max; i++)
+		list = append_client(list, &findings->clients[i]);
+	return list;
+}
+
+json_t *clients_json(const struct client_findings *findings, uint32_t rows_max)
+{
+	json_t *old, *silent;
+
+	qsort(findings->clients, findings->count, sizeof(*findings->clients), compare_requests);
+	old = list_old(findings, false, rows_max);
+	silent = list_old(findings, true, rows_max);
+	return json_pack("{so so so si sI si}", "clients", list_heaviest(findings, rows_max),
+			 "with_old_secret", old, "silent_with_old_secret", silent, "client_count",
+			 findings->count, "history_s", (json_int_t)(findings->history_ms / 1000),
+			 "old_secret_count", findings->old_secret_count);
+}
+
+/* ---- several nodes ---- */
+
+/* Holds the figures of all nodes together. */
+struct totals {
+	json_int_t client_count;
+	json_int_t history_s;
+	json_int_t old_secret_count;
+};
+
+static const json_t *field_of(const json_t *answer, const char *name)
+{
+	return json_object_get(json_object_get(answer, "body"), name);
+}
+
+static struct totals add_up_figures(const json_t *answers)
+{
+	struct totals totals = { .history_s = json_integer_value(
+					 field_of(json_array_get(answers, 0), "history_s")) };
+
+	for (size_t i = 0; i < json_array_size(answers); i++) {
+		const json_t *answer = json_array_get(answers, i);
+		const json_t *history_s = field_of(answer, "history_s");
+
+		if (!history_s) {
+			totals.client_count +=
+				(json_int_t)json_array_size(field_of(answer, "clients"));
+			continue;
+		}
+		totals.client_count += json_integer_value(field_of(answer, "client_count"));
+		totals.history_s = MIN(totals.history_s, json_integer_value(history_s));
+		totals.old_secret_count =
+			MAX(totals.old_secret_count,
+			    json_integer_value(field_of(answer, "old_secret_count")));
+	}
+	return totals;
+}
+
+/* Returns why the node may overlook a client with an old secret, or NULL. */
+static const char *find_gap(const json_t *answer, const struct totals *totals)
+{
+	if (!field_of(answer, "with_old_secret"))
+		return "does not answer";
+	if (!field_of(answer, "history_s"))
+		return "is of release 0.7.0, which lists only Redis and memcached clients";
+	if (json_is_true(field_of(answer, "is_outside")))
+		return "has not joined its cluster, and does not know the other members";
+	if (json_integer_value(field_of(answer, "old_secret_count")) < totals->old_secret_count)
+		return "has fewer old secrets in its users.file than another member";
+	return nullptr;
+}
+
+/* Sets "gap" in each row of 'nodes'. Returns the names of those that have one, or NULL without
+ * memory.
+ */
+static json_t *note_gaps(json_t *nodes, const json_t *answers, const struct totals *totals)
+{
+	json_t *names = json_array();
+	int result = 0;
+
+	for (size_t i = 0; i < json_array_size(answers); i++) {
+		const json_t *answer = json_array_get(answers, i);
+		const char *gap = find_gap(answer, totals);
+
+		result |=
+			json_object_set_new(json_array_get(nodes, i), "gap", json_pack("s?", gap));
+		if (gap)
+			result |= json_array_append(names, json_object_get(answer, "name"));
+	}
+	if (result == 0)
+		return names;
+	json_decref(names);
+	return nullptr;
+}
+
+static json_t *merge_list(const json_t *answers, const char *list, const char *by,
+			  uint32_t rows_max)
+{
+	return inspection_merge_lists(answers, list, by, "idle_s", rows_max);
+}
+
+json_t *clients_merge_json(const json_t *answers, uint32_t rows_max)
+{
+	const struct totals totals = add_up_figures(answers);
+	json_t *nodes = inspection_nodes_json(answers);
+	json_t *unchecked = note_gaps(nodes, answers, &totals);
+
+	return json_pack("{so so so so sI sI sI so so}", "by_requests",
+			 merge_list(answers, "clients", "requests_per_s", rows_max), "by_memory",
+			 merge_list(answers, "clients", "held_bytes", rows_max), "with_old_secret",
+			 merge_list(answers, "with_old_secret", "requests_per_s", rows_max),
+			 "silent_with_old_secret",
+			 merge_list(answers, "silent_with_old_secret", "requests_per_s", rows_max),
+			 "client_count", totals.client_count, "history_s", totals.history_s,
+			 "old_secret_count", totals.old_secret_count, "secrets_unchecked",
+			 unchecked, "nodes", nodes);
+}

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The lists of clients have the heaviest rows, and name each node that may overlook an old secret. */
+#include "controlplane/admin/routes/client_json.h"
+
+#include "tests/unit/failing_memory.h"
+#include "tests/unit/unit.h"
+
+static constexpr uint32_t CLIENTS = 100;
+
+/* The client N sends N requests, and the client 0 has most memory. 1 and 2 have an old secret, and 2
+ * is silent.
+ */
+static json_t *list_of_node(uint32_t old_secret_count)
+{
+	struct census_client clients[CLIENTS];
+
+	for (uint32_t i = 0; i < CLIENTS; i++)
+		clients[i] = (struct census_client){
+			.address = node_address_ipv4(0x0a000000 + i, 9),
+			.protocol = "data",
+			.secret = i == 1 || i == 2 ? CENSUS_SECRET_OLD : CENSUS_SECRET_NEWEST,
+			.is_silent = i == 2,
+			.requests = i,
+			.held_size = CLIENTS - i,
+		};
+	return clients_json(&(struct client_findings){ clients, CLIENTS, 5000, old_secret_count },
+			    CLIENT_ROWS_DEFAULT);
+}
+
+static bool has_rows(const json_t *reply, const char *list, size_t count, const char *first)
+{
+	const json_t *rows = json_object_get(reply, list);
+	const json_t *address = json_object_get(json_array_get(rows, 0), "address");
+
+	return json_array_size(rows) == count && strcmp(json_string_value(address), first) == 0;
+}
+
+static void each_list_has_its_heaviest_clients(void)
+{
+	json_t *answers = json_pack("[{ss so} {ss so}]", "name", "a", "body", list_of_node(1),
+				    "name", "b", "body", list_of_node(1));
+	json_t *reply = clients_merge_json(answers, CLIENT_ROWS_DEFAULT);
+
+	CU_ASSERT(has_rows(reply, "by_requests", CLIENT_ROWS_DEFAULT, "10.0.0.99:9"));
+	CU_ASSERT(has_rows(reply, "by_memory", CLIENT_ROWS_DEFAULT, "10.0.0.0:9"));
+	CU_ASSERT(has_rows(reply, "with_old_secret", 2, "10.0.0.1:9"));
+	CU_ASSERT(has_rows(reply, "silent_with_old_secret", 2, "10.0.0.2:9"));
+	CU_ASSERT_EQUAL(json_integer_value(json_object_get(reply, "client_count")), 2 * CLIENTS);
+	CU_ASSERT_EQUAL(json_array_size(json_object_get(reply, "secrets_unchecked")), 0);
+	json_decref(reply);
+	json_decref(answers);
+}
+
+static void nodes_that_cannot_tell_are_named(void)
+{
+	json_t *answers =
+		json_pack("[{ss so} {ss so} {ss ss} {ss s{s[] s[]}} {ss so}]", "name", "outside",
+			  "body", list_of_node(1), "name", "well", "body", list_of_node(1), "name",
+			  "down", "error", "no answer", "name", "former", "body", "clients",
+			  "with_old_secret", "name", "late", "body", list_of_node(0));
+	json_t *expected = json_pack("[ssss]", "outside", "down", "former", "late");
+	json_t *reply;
+
+	json_object_set(json_object_get(json_array_get(answers, 0), "body"), "is_outside",
+			json_true());
+	reply = clients_merge_json(answers, CLIENT_ROWS_DEFAULT);
+	CU_ASSERT(json_equal(json_object_get(reply, "secrets_unchecked"), expected));
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(json_string_value(json_object_get(
+			       json_array_get(json_object_get(reply, "nodes"), 3), "gap")),
+		       "0.7.0"));
+	json_decref(reply);
+	json_decref(expected);
+	json_decref(answers);
+}
+
+static void a_lack_of_memory_never_empties_a_list(void)
+{
+	uint32_t failures = 1;
+
+	for (uint32_t successes = 0; failures > 0; successes++) {
+		json_t *answers =
+			json_pack("[{ss} {ss ss}]", "name", "a", "name", "b", "error", "no answer");
+		json_t *reply = nullptr;
+
+		memory_fail_after(successes, false);
+		if (json_object_set_new(json_array_get(answers, 0), "body", list_of_node(1)) == 0)
+			reply = clients_merge_json(answers, CLIENT_ROWS_DEFAULT);
+		failures = memory_fail_no_more();
+		CU_ASSERT(reply || failures > 0);
+		CU_ASSERT(!reply ||
+			  (has_rows(reply, "with_old_secret", 1, "10.0.0.1:9") &&
+			   json_array_size(json_object_get(reply, "secrets_unchecked")) == 1));
+		json_decref(reply);
+		json_decref(answers);
+	}
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(each_list_has_its_heaviest_clients),
+		UNIT_TEST(nodes_that_cannot_tell_are_named),
+		UNIT_TEST(a_lack_of_memory_never_empties_a_list),
+		{ NULL, NULL },
+	};
+
+	return unit_run("client_json", tests);
+}
