@@ -105,11 +105,13 @@ test_a_password_changes_while_clients_shows_who_has_the_old_one() {
 	ctl a secure init "$WORK" 127.0.0.1 >"$WORK/output"
 	old=$(ctl a user add "$WORK/users" app write app:)
 	ctl a user add "$WORK/users" app write app: --certificate 2>"$WORK/output"
-	ctl a user add "$WORK/users" admin admin >"$WORK/output" 2>&1
+	ctl a user add "$WORK/users" admin admin >"$WORK/admin-new.secret" 2>"$WORK/output"
 	others=$(grep -v '^app write sha256' "$WORK/users")
 	expect_equal "exit code without an old secret" "$(code_of ctl a user remove "$WORK/users" app --old-secrets)" 1
 	tls_node --set users.file="$WORK/users" --set memcached.listen=11211 --set admin.listen=off
 	export GODWIT_CA_FILE=$WORK/ca.pem GODWIT_ADMIN=127.0.0.1:7781 GODWIT_TOKEN_FILE=$WORK/admin.secret
+	expect_match "godwitctl's own secret" "$(ctl a clients --old-secrets)" ' http .* admin +old '
+	export GODWIT_TOKEN_FILE=$WORK/admin-new.secret
 	connect_idly first "$old"
 	wait_until 10 shows_secrets newest
 	sleep 3 # The node stops counting its clients when they have been idle for two seconds.
