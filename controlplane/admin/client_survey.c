@@ -3,8 +3,14 @@
 #include "controlplane/admin/client_survey.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "dataplane/dataplane_front.h"
+
+/* The census of a TCP thread follows a change of the users only at its next count, a second later.
+ * So a secret counts as known to be old only after so many periods have ended.
+ */
+static constexpr uint32_t SETTLING_PERIODS = 3;
 
 /* Somebody waits for the findings. HTTP and the relay limit how many do. */
 struct asker {
@@ -17,6 +23,9 @@ struct client_survey {
 	struct client_survey_options options;
 	struct event *turn;
 	uint64_t period_began_ms;
+	uint64_t period_count;
+	/* This ring has the number of old secrets at the ends of the last periods. */
+	uint32_t old_secret_counts[SETTLING_PERIODS];
 	/* This is NULL unless a walk runs, and the fields behind it count only then. */
 	struct asker *askers;
 	struct census_table table;
@@ -75,6 +84,15 @@ static void on_turn(evutil_socket_t, short, void *context)
 		plan_turn(survey);
 }
 
+static uint32_t count_settled_old_secrets(const struct client_survey *survey)
+{
+	uint32_t count = dataplane_old_secret_count(survey->options.dataplane);
+
+	for (uint32_t i = 0; i < SETTLING_PERIODS; i++)
+		count = MIN(count, survey->old_secret_counts[i]);
+	return count;
+}
+
 /* Returns false without memory. */
 static bool begin_walk(struct client_survey *survey)
 {
@@ -85,7 +103,7 @@ static bool begin_walk(struct client_survey *survey)
 	if (!survey->table.rows)
 		return false;
 	survey->walk = (struct client_walk){};
-	survey->old_secret_count = dataplane_old_secret_count(options->dataplane);
+	survey->old_secret_count = count_settled_old_secrets(survey);
 	if (options->front)
 		dataplane_front_clients(options->front, survey->table);
 	if (*options->http)
@@ -115,6 +133,8 @@ void client_survey_end_period(struct client_survey *survey)
 	if (ms == 0)
 		return;
 	survey->period_began_ms += ms;
+	survey->old_secret_counts[survey->period_count++ % SETTLING_PERIODS] =
+		dataplane_old_secret_count(survey->options.dataplane);
 	dataplane_end_client_period(survey->options.dataplane, ms);
 	if (*survey->options.http)
 		admin_http_end_client_period(*survey->options.http, ms);

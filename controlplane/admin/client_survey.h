@@ -22,7 +22,7 @@ struct client_findings {
 	uint32_t count;
 	/* A client that has been idle for longer may have lost its session. */
 	uint64_t history_ms;
-	/* The node's users had so many old secrets when it began to look. */
+	/* All ports knew of so many old secrets when the node began to look. */
 	uint32_t old_secret_count;
 };
 

@@ -94,6 +94,10 @@ shows_secrets() {
 	[ "$(ctl a clients "${2:---wide}" | awk '$7 == "app" { print $8 }' | sort | xargs)" = "$1" ]
 }
 
+knows_old_secrets() {
+	[[ $(ctl a -o json clients) =~ \"old_secret_count\":\ $1 ]]
+}
+
 # connect_idly NAME SECRET: logs in as the user app, and sends nothing more.
 connect_idly() {
 	start_server "$1" 11211 bash -c "exec 3<>/dev/tcp/127.0.0.1/11211 && printf 'set x 0 0 68\r\napp $2\r\n' >&3 && exec sleep 100"
@@ -117,7 +121,8 @@ test_a_password_changes_while_clients_shows_who_has_the_old_one() {
 	sleep 3 # The node stops counting its clients when they have been idle for two seconds.
 
 	new=$(ctl a user add "$WORK/users" app write app: 2>"$WORK/output")
-	wait_until 10 shows_secrets old
+	wait_until 15 knows_old_secrets 2
+	shows_secrets old || fail "the node knows the old secret, but overlooks its client"
 	connect_idly second "$new"
 	wait_until 10 shows_secrets "newest old"
 	shows_secrets old --old-secrets || fail "the list of old secrets: $(ctl a clients --old-secrets)"

@@ -148,7 +148,8 @@ static const char *find_gap(const json_t *answer, const struct totals *totals)
 	if (json_is_true(field_of(answer, "is_outside")))
 		return "has not joined its cluster, and does not know the other members";
 	if (json_integer_value(field_of(answer, "old_secret_count")) < totals->old_secret_count)
-		return "has fewer old secrets in its users.file than another member";
+		return "knows fewer old secrets than another member: does it have the new "
+		       "users.file?";
 	return nullptr;
 }
 

@@ -232,7 +232,9 @@ static void print_all_clear(const json_t *clients, bool has_silent, FILE *out)
 
 	fprintf(out, "no connection or %ssession has an old secret\n", has_silent ? "active " : "");
 	if (json_integer_at(clients, "old_secret_count") == 0)
-		fputs("no node has an old secret in its users.file\n", out);
+		fputs("no node knows an old secret; a new users.file takes a few seconds to "
+		      "count\n",
+		      out);
 	else
 		fprintf(out,
 			"the nodes do not know programs that are not connected now, and may have "

@@ -322,7 +322,7 @@ static void no_old_secrets_are_reported_only_if_all_nodes_have_looked(void)
 		  "are not connected now, and may have forgotten sessions that have been idle for "
 		  "over 1m 30s\n" },
 		{ "{\"secrets_unchecked\": [], \"history_s\": 90, \"old_secret_count\": 0}", CTL_OK,
-		  "no node has an old secret in its users.file" },
+		  "no node knows an old secret" },
 		{ "{\"secrets_unchecked\": [], \"history_s\": 9000, \"silent_with_old_secret\": "
 		  "[{\"address\": \"10.0.0.7:1\", \"secret\": \"old\", \"idle_s\": 7200}]}",
 		  CTL_OK, "10.0.0.7:1  -     old " },
