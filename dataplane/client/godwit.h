@@ -123,7 +123,9 @@ struct godwit_options {
 	 */
 	uint32_t retry_interval_ms;
 
-	/* Most datagrams in flight to each server port, 1..256; fewer after losses, delays or refusals. Default 64. */
+	/* Most datagrams in flight to each server port, 1..256; fewer after losses, delays or refusals.
+	 * While writes get no answer, one further datagram may carry reads. Default 64.
+	 */
 	uint32_t in_flight_max;
 
 	/* Most operations that may be pending: accepted, and without an outcome yet. Default 65536. */
