@@ -3,12 +3,11 @@
 #include "controlplane/admin/client_survey.h"
 
 #include <stdlib.h>
-#include <sys/param.h>
 
 #include "dataplane/dataplane_front.h"
 
 /* The census of a TCP thread follows a change of the users only at its next count, a second later.
- * So a secret counts as known to be old only after so many periods have ended.
+ * So new users count as known to all ports only after so many periods have ended.
  */
 static constexpr uint32_t SETTLING_PERIODS = 3;
 
@@ -23,15 +22,23 @@ struct client_survey {
 	struct client_survey_options options;
 	struct event *turn;
 	uint64_t period_began_ms;
+	/* This ring has the serial number of the users at the ends of the last periods. */
+	uint64_t serials[SETTLING_PERIODS];
 	uint64_t period_count;
-	/* This ring has the number of old secrets at the ends of the last periods. */
-	uint32_t old_secret_counts[SETTLING_PERIODS];
 	/* This is NULL unless a walk runs, and the fields behind it count only then. */
 	struct asker *askers;
 	struct census_table table;
 	struct client_walk walk;
-	uint32_t old_secret_count;
+	/* This was the oldest number of the ring when the walk began. */
+	uint64_t settled_serial;
 };
+
+static uint64_t users_serial(const struct client_survey *survey)
+{
+	const struct users *users = dataplane_users(survey->options.dataplane);
+
+	return users ? users->serial : 0;
+}
 
 /* A timer, unlike an event that is made active, lets the loop look at its sockets first. */
 static void plan_turn(const struct client_survey *survey)
@@ -62,7 +69,8 @@ static void finish_walk(struct client_survey *survey)
 	struct client_findings findings = {
 		.clients = survey->table.rows,
 		.history_ms = dataplane_client_history_ms(survey->options.dataplane),
-		.old_secret_count = survey->old_secret_count,
+		.users = dataplane_users(survey->options.dataplane),
+		.is_settled = users_serial(survey) == survey->settled_serial,
 	};
 
 	for (uint32_t i = 0; i < survey->table.row_count; i++) {
@@ -84,15 +92,6 @@ static void on_turn(evutil_socket_t, short, void *context)
 		plan_turn(survey);
 }
 
-static uint32_t count_settled_old_secrets(const struct client_survey *survey)
-{
-	uint32_t count = dataplane_old_secret_count(survey->options.dataplane);
-
-	for (uint32_t i = 0; i < SETTLING_PERIODS; i++)
-		count = MIN(count, survey->old_secret_counts[i]);
-	return count;
-}
-
 /* Returns false without memory. */
 static bool begin_walk(struct client_survey *survey)
 {
@@ -103,7 +102,7 @@ static bool begin_walk(struct client_survey *survey)
 	if (!survey->table.rows)
 		return false;
 	survey->walk = (struct client_walk){};
-	survey->old_secret_count = count_settled_old_secrets(survey);
+	survey->settled_serial = survey->serials[survey->period_count % SETTLING_PERIODS];
 	if (options->front)
 		dataplane_front_clients(options->front, survey->table);
 	if (*options->http)
@@ -133,8 +132,7 @@ void client_survey_end_period(struct client_survey *survey)
 	if (ms == 0)
 		return;
 	survey->period_began_ms += ms;
-	survey->old_secret_counts[survey->period_count++ % SETTLING_PERIODS] =
-		dataplane_old_secret_count(survey->options.dataplane);
+	survey->serials[survey->period_count++ % SETTLING_PERIODS] = users_serial(survey);
 	dataplane_end_client_period(survey->options.dataplane, ms);
 	if (*survey->options.http)
 		admin_http_end_client_period(*survey->options.http, ms);
@@ -148,6 +146,8 @@ struct client_survey *client_survey_create(const struct client_survey_options *o
 		return nullptr;
 	survey->options = *options;
 	survey->period_began_ms = world_now_ms(options->world);
+	for (uint32_t i = 0; i < SETTLING_PERIODS; i++)
+		survey->serials[i] = users_serial(survey);
 	survey->turn = evtimer_new(options->base, on_turn, survey);
 	if (survey->turn)
 		return survey;

@@ -22,8 +22,10 @@ struct client_findings {
 	uint32_t count;
 	/* A client that has been idle for longer may have lost its session. */
 	uint64_t history_ms;
-	/* All ports knew of so many old secrets when the node began to look. */
-	uint32_t old_secret_count;
+	/* This is NULL if the node has no users. */
+	const struct users *users;
+	/* All ports have known these users since before the node began to look. */
+	bool is_settled;
 };
 
 /* All of these outlive the survey. */

@@ -21,7 +21,7 @@ struct slice {
 };
 
 /* Only the control thread replaces the users, so it reads them without RCU. */
-static const struct users *users_of(const struct dataplane *dp)
+const struct users *dataplane_users(const struct dataplane *dp)
 {
 	return dp->shared->access ? dp->shared->access->users : nullptr;
 }
@@ -90,7 +90,7 @@ bool dataplane_walk_clients(const struct dataplane *dp, struct reader *reader,
 			    struct client_walk *walk, struct census_table table)
 {
 	const struct core_shared *shared = dp->shared;
-	struct slice slice = { table, users_of(dp), dataplane_now_ms(dp) };
+	struct slice slice = { table, dataplane_users(dp), dataplane_now_ms(dp) };
 	uint32_t work = 0;
 
 	while (work < CLIENT_WALK_SLICE && walk->sampled_count < shared->worker_count)
@@ -118,14 +118,4 @@ uint64_t dataplane_client_history_ms(const struct dataplane *dp)
 	for (uint32_t i = 0; i < dp->shared->worker_count; i++)
 		since_ms = RTE_MAX(since_ms, session_replaced_ms(dp->shared->cores[i]->sessions));
 	return ms_since(since_ms, dataplane_now_ms(dp));
-}
-
-uint32_t dataplane_old_secret_count(const struct dataplane *dp)
-{
-	const struct users *users = users_of(dp);
-	uint32_t count = 0;
-
-	for (uint32_t i = 0; users && i < users->count; i++)
-		count += users->items[i].has_old_secret;
-	return count;
 }

@@ -43,7 +43,7 @@ bool dataplane_walk_clients(const struct dataplane *dataplane, struct reader *re
  */
 uint64_t dataplane_client_history_ms(const struct dataplane *dataplane);
 
-/* Returns how many secrets of the node's users are old. */
-uint32_t dataplane_old_secret_count(const struct dataplane *dataplane);
+/* Returns the node's users, or NULL if it has none. They live until dataplane_set_users() is called. */
+const struct users *dataplane_users(const struct dataplane *dataplane);
 
 #endif

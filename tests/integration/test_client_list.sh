@@ -76,6 +76,29 @@ test_a_password_changes_under_clients_of_the_data_port() {
 	lists ' data .* \(removed\) ' || fail "the crashed client has lost its row"
 }
 
+# One edit removes the first secret of web and adds a third one, so both files have one old secret.
+test_a_member_with_other_old_secrets_prevents_the_all_clear() {
+	local secrets=$WORK/secrets
+	production_prepare
+	"$GODWITCTL" user add "$secrets/users" web write session: >"$WORK/output" 2>&1
+	cp "$secrets/users" "$secrets/users-c"
+	production_start a b
+	production_launch c --set node.name=c --set users.file="$secrets/users-c"
+	wait_until 60 are_well a b c
+	wait_until 20 lists '^no connection' --old-secrets
+
+	cp "$secrets/users" "$secrets/next"
+	"$GODWITCTL" user remove "$secrets/next" web --old-secrets >"$WORK/output" 2>&1
+	"$GODWITCTL" user add "$secrets/next" web write session: >"$WORK/output" 2>&1
+	cp "$secrets/next" "$secrets/next-c"
+	mv "$secrets/next" "$secrets/users"
+	wait_until 20 cannot_tell 'node a has just read its users'
+	wait_until 20 cannot_tell 'node c has other users'
+	expect_equal "digests for readers" "$(api a GET /v1/clients/local | grep -Eo 'history_s|users_digest')" history_s
+	mv "$secrets/next-c" "$secrets/users-c"
+	wait_until 20 lists '^no connection' --old-secrets
+}
+
 test_a_member_that_is_down_prevents_the_all_clear() {
 	PRODUCTION_SUBJECT='' production_form
 	node_stop c

@@ -95,7 +95,9 @@ shows_secrets() {
 }
 
 knows_old_secrets() {
-	[[ $(ctl a -o json clients) =~ \"old_secret_count\":\ $1 ]]
+	local reply
+	reply=$(ctl a -o json clients)
+	[[ $reply =~ \"old_secret_count\":\ $1 && $reply == *'"secrets_unchecked": []'* ]]
 }
 
 # connect_idly NAME SECRET: logs in as the user app, and sends nothing more.
@@ -129,6 +131,7 @@ test_a_password_changes_while_clients_shows_who_has_the_old_one() {
 
 	ctl a user remove "$WORK/users" app --old-secrets
 	wait_until 10 shows_secrets newest
+	wait_until 15 knows_old_secrets 1
 	expect_match "the empty list" "$(ctl a clients --old-secrets)" '^no connection'
 	expect_match "both secrets" "$(REDISCLI_AUTH=$old tls_cli set app:1 x 2>&1) $(REDISCLI_AUTH=$new tls_cli set app:1 x)" 'WRONGPASS.* OK$'
 	expect_equal "the other lines" "$(grep -v '^app write sha256' "$WORK/users")" "$others"

@@ -4,6 +4,7 @@
  */
 #include "controlplane/admin/routes/client_json.h"
 
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -88,6 +89,15 @@ static json_t *list_heaviest(const struct client_findings *findings, uint32_t ro
 	return list;
 }
 
+static uint32_t count_old_secrets(const struct users *users)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; users && i < users->count; i++)
+		count += users->items[i].has_old_secret;
+	return count;
+}
+
 json_t *clients_json(const struct client_findings *findings, uint32_t rows_max)
 {
 	json_t *old, *silent;
@@ -98,7 +108,23 @@ json_t *clients_json(const struct client_findings *findings, uint32_t rows_max)
 	return json_pack("{so so so si sI si}", "clients", list_heaviest(findings, rows_max),
 			 "with_old_secret", old, "silent_with_old_secret", silent, "client_count",
 			 findings->count, "history_s", (json_int_t)(findings->history_ms / 1000),
-			 "old_secret_count", findings->old_secret_count);
+			 "old_secret_count", count_old_secrets(findings->users));
+}
+
+json_t *clients_member_json(const struct client_findings *findings, uint32_t rows_max)
+{
+	json_t *object = clients_json(findings, rows_max);
+	uint8_t digest[USER_DIGEST_SIZE] = {};
+	char text[2 * USER_DIGEST_SIZE + 1];
+
+	if (findings->users)
+		users_digest(findings->users, digest);
+	sodium_bin2hex(text, sizeof(text), digest, sizeof(digest));
+	if (json_object_set_new(object, "users_digest", json_string(text)) == 0 &&
+	    json_object_set_new(object, "is_settled", json_boolean(findings->is_settled)) == 0)
+		return object;
+	json_decref(object);
+	return nullptr;
 }
 
 /* ---- several nodes ---- */
@@ -107,7 +133,9 @@ json_t *clients_json(const struct client_findings *findings, uint32_t rows_max)
 struct totals {
 	json_int_t client_count;
 	json_int_t history_s;
+	/* These describe the first node with most old secrets. The digest is NULL if none has any. */
 	json_int_t old_secret_count;
+	const json_t *users_digest;
 };
 
 static const json_t *field_of(const json_t *answer, const char *name)
@@ -123,6 +151,8 @@ static struct totals add_up_figures(const json_t *answers)
 	for (size_t i = 0; i < json_array_size(answers); i++) {
 		const json_t *answer = json_array_get(answers, i);
 		const json_t *history_s = field_of(answer, "history_s");
+		const json_int_t old_count =
+			json_integer_value(field_of(answer, "old_secret_count"));
 
 		if (!history_s) {
 			totals.client_count +=
@@ -131,9 +161,10 @@ static struct totals add_up_figures(const json_t *answers)
 		}
 		totals.client_count += json_integer_value(field_of(answer, "client_count"));
 		totals.history_s = MIN(totals.history_s, json_integer_value(history_s));
-		totals.old_secret_count =
-			MAX(totals.old_secret_count,
-			    json_integer_value(field_of(answer, "old_secret_count")));
+		if (old_count > totals.old_secret_count) {
+			totals.old_secret_count = old_count;
+			totals.users_digest = field_of(answer, "users_digest");
+		}
 	}
 	return totals;
 }
@@ -147,9 +178,12 @@ static const char *find_gap(const json_t *answer, const struct totals *totals)
 		return "is of release 0.7.0, which lists only Redis and memcached clients";
 	if (json_is_true(field_of(answer, "is_outside")))
 		return "has not joined its cluster, and does not know the other members";
-	if (json_integer_value(field_of(answer, "old_secret_count")) < totals->old_secret_count)
-		return "knows fewer old secrets than another member: does it have the new "
-		       "users.file?";
+	if (totals->old_secret_count == 0)
+		return nullptr;
+	if (!json_equal(field_of(answer, "users_digest"), totals->users_digest))
+		return "has other users than another member: give all nodes the same users.file";
+	if (!json_is_true(field_of(answer, "is_settled")))
+		return "has just read its users again: ask again in a few seconds";
 	return nullptr;
 }
 

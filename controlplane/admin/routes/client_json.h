@@ -16,6 +16,11 @@ constexpr uint32_t CLIENT_ROWS_DEFAULT = 20;
  */
 json_t *clients_json(const struct client_findings *findings, uint32_t rows_max);
 
+/* Returns the same for clients_merge_json(), which also needs "is_settled" and "users_digest". Only
+ * members may see it, because a reader could test guesses of a secret by that digest.
+ */
+json_t *clients_member_json(const struct client_findings *findings, uint32_t rows_max);
+
 /* Merges the answers of admin_gather(), or returns NULL without memory. "clients" becomes the lists
  * "by_requests" and "by_memory", and each list has at most 'rows_max' rows. "secrets_unchecked" names
  * the nodes that may overlook an old secret, and "gap" in their rows of "nodes" says why.

@@ -19,6 +19,8 @@ struct waiting_request {
 	struct admin_reply *reply;
 	/* These are the answers of all members, or NULL if the request is only about this node. */
 	json_t *answers;
+	/* This is clients_json() or clients_member_json(). */
+	json_t *(*list_own)(const struct client_findings *findings, uint32_t rows_max);
 	uint32_t own_rows_max;
 	uint32_t rows_max;
 	bool is_outside;
@@ -27,7 +29,7 @@ struct waiting_request {
 static json_t *make_reply(const struct waiting_request *request,
 			  const struct client_findings *findings)
 {
-	json_t *own = clients_json(findings, request->own_rows_max);
+	json_t *own = request->list_own(findings, request->own_rows_max);
 
 	if (!request->answers)
 		return own;
@@ -64,14 +66,22 @@ static void await_survey(const struct inspection *inspection, struct waiting_req
 	client_survey_ask(inspection->clients, on_surveyed, kept);
 }
 
-/* Only another member can send a body with a GET. It asks for more rows by that. */
-void inspect_clients_here(void *context, const struct admin_request *request,
-			  struct admin_reply *reply)
+void inspect_clients_here(void *context, const struct admin_request *, struct admin_reply *reply)
+{
+	await_survey(context, (struct waiting_request){ .reply = reply,
+							.list_own = clients_json,
+							.own_rows_max = CLIENT_ROWS_DEFAULT });
+}
+
+void inspect_clients_for_member(void *context, const struct admin_request *request,
+				struct admin_reply *reply)
 {
 	const json_int_t asked = json_integer_value(json_object_get(request->body, "rows"));
 	const uint32_t rows_max = (uint32_t)MIN(MAX(asked, CLIENT_ROWS_DEFAULT), ROWS_OF_ALL);
 
-	await_survey(context, (struct waiting_request){ .reply = reply, .own_rows_max = rows_max });
+	await_survey(context, (struct waiting_request){ .reply = reply,
+							.list_own = clients_member_json,
+							.own_rows_max = rows_max });
 }
 
 /* ---- all members ---- */
@@ -136,6 +146,7 @@ static void add_own_list(const struct inspection *inspection, json_t *answers,
 	const struct waiting_request request = {
 		.reply = reply,
 		.answers = answers,
+		.list_own = clients_member_json,
 		.own_rows_max = share_of(inspection, rows_max),
 		.rows_max = rows_max,
 		.is_outside = cluster_is_in(cluster, CLUSTER_WAITING) ||

@@ -57,6 +57,8 @@ void set_slow_here(void *context, const struct admin_request *request, struct ad
 void inspect_clients(void *context, const struct admin_request *request, struct admin_reply *reply);
 void inspect_clients_here(void *context, const struct admin_request *request,
 			  struct admin_reply *reply);
+void inspect_clients_for_member(void *context, const struct admin_request *request,
+				struct admin_reply *reply);
 
 /* --- tag_routes.c --- */
 

@@ -192,7 +192,6 @@ static void inspect_overview_here(void *context, const struct admin_request *req
 
 #define INSPECTIONS_HERE                                                                           \
 	{ ADMIN_GET, PATH_HOT_HERE, inspect_hot_here },                                            \
-		{ ADMIN_GET, PATH_CLIENTS_HERE, inspect_clients_here },                            \
 		{ ADMIN_GET, PATH_TAGS_HERE, inspect_tags_here },                                  \
 		{ ADMIN_GET, PATH_SLOW_HERE, inspect_slow_here },                                  \
 		{ ADMIN_GET, PATH_SNAPSHOT_HERE, inspect_snapshot_here },                          \
@@ -210,6 +209,7 @@ const struct admin_route inspection_routes[] = {
 	{ ADMIN_GET, PATH_TAGS, inspect_tags },
 	{ ADMIN_GET, PATH_CLIENTS, inspect_clients },
 	{ ADMIN_GET, PATH_CLIENTS_ALL, inspect_clients },
+	{ ADMIN_GET, PATH_CLIENTS_HERE, inspect_clients_here },
 	{ ADMIN_GET, PATH_SLOW, inspect_slow },
 	{ ADMIN_POST, PATH_SLOW, set_slow },
 	{ ADMIN_GET, PATH_MEMORY, inspect_memory },
@@ -221,6 +221,7 @@ const struct admin_route inspection_routes[] = {
 
 const struct admin_route inspection_relay_routes[] = {
 	INSPECTIONS_HERE,
+	{ ADMIN_GET, PATH_CLIENTS_HERE, inspect_clients_for_member },
 	{ ADMIN_POST, PATH_SLOW, set_slow_here },
 	{ ADMIN_GET, NULL, NULL },
 };

@@ -178,7 +178,7 @@ static void an_idle_session_follows_the_users(void)
 
 	users[0].has_old_secret = true;
 	unit_set_users(node->shared, node->period, users, 2, 1, 0);
-	CU_ASSERT_EQUAL(dataplane_old_secret_count(dataplane_of(node)), 1);
+	CU_ASSERT_EQUAL(dataplane_users(dataplane_of(node))->count, 2);
 	CU_ASSERT_STRING_EQUAL(row_of(A, HOST).user, "shop");
 	unit_cluster_advance(&cluster, CLIENT_SILENT_MS - 1);
 	CU_ASSERT(row_of(A, HOST).secret == CENSUS_SECRET_OLD && !row_of(A, HOST).is_silent);

@@ -7,12 +7,25 @@
 
 static constexpr uint32_t CLIENTS = 100;
 
+/* Returns a set with one user, who has a secret for each letter of 'secrets'. */
+static struct users *users_with(const char *secrets)
+{
+	struct users *users = users_create();
+
+	for (const char *secret = secrets; users && *secret; secret++)
+		users_add(users, &(struct user){ .proof = user_proof_of(USER_BY_SECRET, secret, 1),
+						 .name = "app" });
+	return users;
+}
+
 /* The client N sends N requests, and the client 0 has most memory. 1 and 2 have an old secret, and 2
  * is silent.
  */
-static json_t *list_of_node(uint32_t old_secret_count)
+static json_t *list_of_node(const char *secrets)
 {
+	struct users *users = users_with(secrets);
 	struct census_client clients[CLIENTS];
+	json_t *list;
 
 	for (uint32_t i = 0; i < CLIENTS; i++)
 		clients[i] = (struct census_client){
@@ -23,8 +36,10 @@ static json_t *list_of_node(uint32_t old_secret_count)
 			.requests = i,
 			.held_size = CLIENTS - i,
 		};
-	return clients_json(&(struct client_findings){ clients, CLIENTS, 5000, old_secret_count },
-			    CLIENT_ROWS_DEFAULT);
+	list = clients_member_json(&(struct client_findings){ clients, CLIENTS, 5000, users, true },
+				   CLIENT_ROWS_DEFAULT);
+	users_destroy(users);
+	return list;
 }
 
 static bool has_rows(const json_t *reply, const char *list, size_t count, const char *first)
@@ -37,8 +52,8 @@ static bool has_rows(const json_t *reply, const char *list, size_t count, const 
 
 static void each_list_has_its_heaviest_clients(void)
 {
-	json_t *answers = json_pack("[{ss so} {ss so}]", "name", "a", "body", list_of_node(1),
-				    "name", "b", "body", list_of_node(1));
+	json_t *answers = json_pack("[{ss so} {ss so}]", "name", "a", "body", list_of_node("ab"),
+				    "name", "b", "body", list_of_node("ab"));
 	json_t *reply = clients_merge_json(answers, CLIENT_ROWS_DEFAULT);
 
 	CU_ASSERT(has_rows(reply, "by_requests", CLIENT_ROWS_DEFAULT, "10.0.0.99:9"));
@@ -55,9 +70,9 @@ static void nodes_that_cannot_tell_are_named(void)
 {
 	json_t *answers =
 		json_pack("[{ss so} {ss so} {ss ss} {ss s{s[] s[]}} {ss so}]", "name", "outside",
-			  "body", list_of_node(1), "name", "well", "body", list_of_node(1), "name",
-			  "down", "error", "no answer", "name", "former", "body", "clients",
-			  "with_old_secret", "name", "late", "body", list_of_node(0));
+			  "body", list_of_node("ab"), "name", "well", "body", list_of_node("ab"),
+			  "name", "down", "error", "no answer", "name", "former", "body", "clients",
+			  "with_old_secret", "name", "late", "body", list_of_node("a"));
 	json_t *expected = json_pack("[ssss]", "outside", "down", "former", "late");
 	json_t *reply;
 
@@ -74,6 +89,38 @@ static void nodes_that_cannot_tell_are_named(void)
 	json_decref(answers);
 }
 
+/* Returns how many of two nodes are unchecked, and frees their lists. */
+static size_t count_unchecked(json_t *first, json_t *second)
+{
+	json_t *answers = json_pack("[{ss so} {ss so}]", "name", "a", "body", first, "name", "b",
+				    "body", second);
+	json_t *reply = clients_merge_json(answers, CLIENT_ROWS_DEFAULT);
+	const size_t count = json_array_size(json_object_get(reply, "secrets_unchecked"));
+
+	json_decref(reply);
+	json_decref(answers);
+	return count;
+}
+
+/* One edit has removed the secret a and added c, so both files have one old secret. */
+static void a_node_with_as_many_but_other_old_secrets_cannot_tell(void)
+{
+	CU_ASSERT_EQUAL(count_unchecked(list_of_node("bc"), list_of_node("ab")), 1);
+	CU_ASSERT_EQUAL(count_unchecked(list_of_node("ab"), list_of_node("bc")), 1);
+	CU_ASSERT_EQUAL(count_unchecked(list_of_node("a"), list_of_node("b")), 0);
+}
+
+static void a_node_that_has_just_read_its_users_cannot_tell(void)
+{
+	struct census_client none[1];
+	struct users *users = users_with("ab");
+	json_t *list = clients_member_json(
+		&(struct client_findings){ .clients = none, .users = users }, CLIENT_ROWS_DEFAULT);
+
+	CU_ASSERT_EQUAL(count_unchecked(list_of_node("ab"), list), 1);
+	users_destroy(users);
+}
+
 static void a_lack_of_memory_never_empties_a_list(void)
 {
 	uint32_t failures = 1;
@@ -84,7 +131,8 @@ static void a_lack_of_memory_never_empties_a_list(void)
 		json_t *reply = nullptr;
 
 		memory_fail_after(successes, false);
-		if (json_object_set_new(json_array_get(answers, 0), "body", list_of_node(1)) == 0)
+		if (json_object_set_new(json_array_get(answers, 0), "body", list_of_node("ab")) ==
+		    0)
 			reply = clients_merge_json(answers, CLIENT_ROWS_DEFAULT);
 		failures = memory_fail_no_more();
 		CU_ASSERT(reply || failures > 0);
@@ -101,6 +149,8 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(each_list_has_its_heaviest_clients),
 		UNIT_TEST(nodes_that_cannot_tell_are_named),
+		UNIT_TEST(a_node_with_as_many_but_other_old_secrets_cannot_tell),
+		UNIT_TEST(a_node_that_has_just_read_its_users_cannot_tell),
 		UNIT_TEST(a_lack_of_memory_never_empties_a_list),
 		{ NULL, NULL },
 	};
