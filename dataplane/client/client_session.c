@@ -347,7 +347,7 @@ void client_session_part_reads(const struct godwit *client, struct client_sessio
 
 /* Moves the timely writes, or else the reads, before the others. Both keep their order. More may be
  * moved than one request takes, so an operation that was passed is not passed again behind those. The
- * parts of a value and its publication stay in their places.
+ * write that publishes a large value stays behind its parts.
  */
 static void put_first(struct client_session *session, bool is_write)
 {
@@ -366,7 +366,8 @@ static void put_first(struct client_session *session, bool is_write)
 			other = operation;
 			if (other->deadline_us < first->deadline_us)
 				return;
-		} else if (operation->is_write == is_write && other && !operation->is_alone) {
+		} else if (operation->is_write == is_write && other &&
+			   !(is_write && operation->transfer)) {
 			TAILQ_REMOVE(&session->queue, operation, list_link);
 			TAILQ_INSERT_BEFORE(other, operation, list_link);
 		}

@@ -121,11 +121,43 @@ static void writes_keep_their_turn_among_reads(void)
 	fake_server_destroy(fake);
 }
 
+static void note_status(void *context, const struct godwit_result *result)
+{
+	*(enum godwit_status *)context = result->status;
+}
+
+/* The parts of a large value are such reads. */
+static void a_read_that_needs_its_own_datagram_passes_too(void)
+{
+	static const struct godwit_operation get = { GODWIT_OP_GET, "k", 1, .value = nullptr };
+	static const struct godwit_operation set = { GODWIT_OP_SET, "k", 1, .value = "held",
+						     .value_size = 4 };
+	struct fake_server *fake = fake_server_create(1, 1, 4);
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
+	enum godwit_status status = GODWIT_BUSY;
+	uint32_t written = 0;
+
+	options.in_flight_max = 1;
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, &options), GODWIT_OK);
+	fake->intercept = hold_writes;
+	for (uint32_t i = 0; i < 2; i++) {
+		godwit_submit(fake->client, &set, count_writes, &written);
+		godwit_flush(fake->client);
+	}
+	godwit_submit(fake->client, &get, note_status, &status);
+	TAILQ_LAST(&fake->client->live, client_operation_list)->is_alone = true;
+	for (const uint64_t until_us = fake->now_us + 30000; fake->now_us < until_us;)
+		client_wait(fake->client, until_us);
+	CU_ASSERT_EQUAL(status, GODWIT_NOT_FOUND);
+	fake_server_destroy(fake);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(reads_pass_writes_that_wait_for_a_replica),
 		UNIT_TEST(writes_keep_their_turn_among_reads),
+		UNIT_TEST(a_read_that_needs_its_own_datagram_passes_too),
 		{ nullptr, nullptr },
 	};
 
