@@ -93,7 +93,7 @@ test_a_member_with_other_old_secrets_prevents_the_all_clear() {
 	cp "$secrets/next" "$secrets/next-c"
 	mv "$secrets/next" "$secrets/users"
 	wait_until 20 cannot_tell 'node a has just read its users'
-	wait_until 20 cannot_tell 'node c has other users'
+	wait_until 20 cannot_tell 'node c has other users.* ask again in a few seconds'
 	expect_equal "digests for readers" "$(api a GET /v1/clients/local | grep -Eo 'history_s|users_digest')" history_s
 	mv "$secrets/next-c" "$secrets/users-c"
 	wait_until 20 lists '^no connection' --old-secrets

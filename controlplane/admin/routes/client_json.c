@@ -111,6 +111,16 @@ json_t *clients_json(const struct client_findings *findings, uint32_t rows_max)
 			 "old_secret_count", count_old_secrets(findings->users));
 }
 
+/* users_digest() ignores the order of the lines, which decides which secrets are old. */
+static void digest_users(const struct users *users, uint8_t digest[USER_DIGEST_SIZE])
+{
+	users_digest(users, digest);
+	for (uint32_t i = 0; i < users->count; i++) {
+		if (users->items[i].has_old_secret)
+			sodium_add(digest, users->items[i].proof.digest, USER_DIGEST_SIZE);
+	}
+}
+
 json_t *clients_member_json(const struct client_findings *findings, uint32_t rows_max)
 {
 	json_t *object = clients_json(findings, rows_max);
@@ -118,7 +128,7 @@ json_t *clients_member_json(const struct client_findings *findings, uint32_t row
 	char text[2 * USER_DIGEST_SIZE + 1];
 
 	if (findings->users)
-		users_digest(findings->users, digest);
+		digest_users(findings->users, digest);
 	sodium_bin2hex(text, sizeof(text), digest, sizeof(digest));
 	if (json_object_set_new(object, "users_digest", json_string(text)) == 0 &&
 	    json_object_set_new(object, "is_settled", json_boolean(findings->is_settled)) == 0)
@@ -181,7 +191,8 @@ static const char *find_gap(const json_t *answer, const struct totals *totals)
 	if (totals->old_secret_count == 0)
 		return nullptr;
 	if (!json_equal(field_of(answer, "users_digest"), totals->users_digest))
-		return "has other users than another member: give all nodes the same users.file";
+		return "has other users than another member: give all nodes the same users.file, "
+		       "and ask again in a few seconds";
 	if (!json_is_true(field_of(answer, "is_settled")))
 		return "has just read its users again: ask again in a few seconds";
 	return nullptr;

@@ -108,6 +108,8 @@ static void a_node_with_as_many_but_other_old_secrets_cannot_tell(void)
 	CU_ASSERT_EQUAL(count_unchecked(list_of_node("bc"), list_of_node("ab")), 1);
 	CU_ASSERT_EQUAL(count_unchecked(list_of_node("ab"), list_of_node("bc")), 1);
 	CU_ASSERT_EQUAL(count_unchecked(list_of_node("a"), list_of_node("b")), 0);
+	/* The same lines in another order make another secret old. */
+	CU_ASSERT_EQUAL(count_unchecked(list_of_node("ab"), list_of_node("ba")), 1);
 }
 
 static void a_node_that_has_just_read_its_users_cannot_tell(void)
