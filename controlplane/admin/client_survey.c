@@ -10,6 +10,8 @@
  * So new users count as known to all ports only after so many periods have ended.
  */
 static constexpr uint32_t SETTLING_PERIODS = 3;
+/* A walk waits at most so long for the thread that looks at the file of the users. */
+static constexpr uint32_t FILE_WAIT_MS_MAX = 250;
 
 /* Somebody waits for the findings. HTTP and the relay limit how many do. */
 struct asker {
@@ -31,6 +33,7 @@ struct client_survey {
 	struct client_walk walk;
 	/* This was the oldest number of the ring when the walk began. */
 	uint64_t settled_serial;
+	uint64_t walk_began_ms;
 };
 
 static uint64_t users_serial(const struct client_survey *survey)
@@ -71,6 +74,7 @@ static void finish_walk(struct client_survey *survey)
 		.history_ms = dataplane_client_history_ms(survey->options.dataplane),
 		.users = dataplane_users(survey->options.dataplane),
 		.is_settled = users_serial(survey) == survey->settled_serial,
+		.has_unread_users = survey->options.has_unread_users(survey->options.context),
 	};
 
 	for (uint32_t i = 0; i < survey->table.row_count; i++) {
@@ -85,8 +89,11 @@ static void on_turn(evutil_socket_t, short, void *context)
 	struct client_survey *survey = context;
 	const struct client_survey_options *options = &survey->options;
 
-	if (dataplane_walk_clients(options->dataplane, options->reader, &survey->walk,
-				   survey->table))
+	if (!file_watch_has_answered(options->files) &&
+	    world_now_ms(options->world) - survey->walk_began_ms < FILE_WAIT_MS_MAX)
+		event_add(survey->turn, &(struct timeval){ .tv_usec = 1000 });
+	else if (dataplane_walk_clients(options->dataplane, options->reader, &survey->walk,
+					survey->table))
 		finish_walk(survey);
 	else
 		plan_turn(survey);
@@ -103,6 +110,8 @@ static bool begin_walk(struct client_survey *survey)
 		return false;
 	survey->walk = (struct client_walk){};
 	survey->settled_serial = survey->serials[survey->period_count % SETTLING_PERIODS];
+	survey->walk_began_ms = world_now_ms(options->world);
+	file_watch_ask(options->files);
 	if (options->front)
 		dataplane_front_clients(options->front, survey->table);
 	if (*options->http)

@@ -7,6 +7,7 @@
 #define CONTROLPLANE_ADMIN_CLIENT_SURVEY_H
 
 #include "controlplane/admin/http/admin_http.h"
+#include "controlplane/util/file_watch.h"
 #include "controlplane/util/world.h"
 #include "dataplane/inspect/inspect_clients.h"
 
@@ -26,6 +27,8 @@ struct client_findings {
 	const struct users *users;
 	/* All ports have known these users since before the node began to look. */
 	bool is_settled;
+	/* The node's file may have other users than these. */
+	bool has_unread_users;
 };
 
 /* All of these outlive the survey. */
@@ -39,6 +42,10 @@ struct client_survey_options {
 	const struct front_node *front;
 	/* This points to the HTTP server, or to NULL while there is none. */
 	struct admin_http *const *http;
+	/* The survey asks this watch about the file of the users, and then calls the function. */
+	struct file_watch *files;
+	bool (*has_unread_users)(const void *context);
+	const void *context;
 };
 
 /* Thread safety: only the control thread uses it. */

@@ -183,6 +183,11 @@ static void read_security(const void *context, struct security_facts *facts)
 		facts->problems[kind] = secrets->problems[kind];
 }
 
+static bool has_unread_users(const void *secrets)
+{
+	return secrets_reload_has_unread_users(secrets);
+}
+
 static double read_throttled_s(void)
 {
 	return cgroup_throttled_s("");
@@ -213,6 +218,9 @@ static int start_inspection(struct daemon *daemon, char *error)
 		.reader = daemon->steering.reader,
 		.front = front_daemon_node(daemon->front),
 		.http = &daemon->admin,
+		.files = daemon->secrets.watch,
+		.has_unread_users = has_unread_users,
+		.context = &daemon->secrets,
 	};
 
 	daemon->probes = (struct node_probes){ .watch = daemon->watches.node,

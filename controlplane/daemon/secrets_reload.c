@@ -391,6 +391,18 @@ void secrets_reload_look(struct secrets_reload *reload)
 	begin_reading(reload);
 }
 
+bool secrets_reload_has_unread_users(const struct secrets_reload *reload)
+{
+	const uint32_t pending = file_watch_pending(reload->watch);
+	bool is_unread = reload->wanted[SECRET_USERS] != SECRET_UNWANTED ||
+			 reload->reading[SECRET_USERS] != SECRET_UNWANTED ||
+			 reload->problems[SECRET_USERS][0];
+
+	for (uint32_t i = 0; i < FILE_COUNT; i++)
+		is_unread |= files[i].kind == SECRET_USERS && (pending >> i & 1);
+	return is_unread && reload->options->users_file[0];
+}
+
 int secrets_reload_open(struct secrets_reload *reload, char *error)
 {
 	const char *paths[FILE_COUNT];

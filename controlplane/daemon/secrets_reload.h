@@ -77,4 +77,7 @@ void secrets_reload_stop(struct secrets_reload *reload);
 /* To be called about once a second: does the same for the files that have changed, and logs whom the data port has refused, and who has asked for flushes. Does nothing unless it is started. */
 void secrets_reload_look(struct secrets_reload *reload);
 
+/* Returns whether the users on disk may differ from those in force, as of the last file_watch_ask(). */
+bool secrets_reload_has_unread_users(const struct secrets_reload *reload);
+
 #endif

@@ -22,8 +22,14 @@ struct file_watch {
 	pthread_t thread;
 	bool has_thread;
 	sem_t has_begun;
-	sem_t stop;
-	uint32_t changed; /* is changed atomically */
+	sem_t wake;
+	/* These five are read and changed atomically. */
+	bool is_stopping;
+	uint32_t changed;
+	uint32_t asked_count;
+	uint32_t answered_count;
+	/* At the last answer, these files had a change that was not reported yet. */
+	uint32_t unreported;
 	uint32_t count;
 	struct file_history histories[FILE_WATCH_COUNT_MAX];
 	char paths[FILE_WATCH_COUNT_MAX][PATH_MAX];
@@ -68,6 +74,33 @@ static bool wait_for(sem_t *semaphore, uint32_t ms)
 	return sem_clockwait(semaphore, CLOCK_MONOTONIC, &until) == 0;
 }
 
+static void look(struct file_watch *watch)
+{
+	uint32_t changed = 0;
+
+	for (uint32_t i = 0; i < watch->count; i++)
+		changed |= (uint32_t)file_history_look(&watch->histories[i], watch->paths[i]) << i;
+	__atomic_fetch_or(&watch->changed, changed, __ATOMIC_RELAXED);
+}
+
+/* This leaves the histories alone, because two looks in quick succession do not show that a file is
+ * steady.
+ */
+static void answer(struct file_watch *watch)
+{
+	const uint32_t asked_count = __atomic_load_n(&watch->asked_count, __ATOMIC_ACQUIRE);
+	uint32_t unreported = 0;
+
+	for (uint32_t i = 0; i < watch->count; i++) {
+		const struct file_stamp now = stamp_of(watch->paths[i]);
+
+		if (memcmp(&now, &watch->histories[i].reported, sizeof(now)) != 0)
+			unreported |= 1u << i;
+	}
+	__atomic_store_n(&watch->unreported, unreported, __ATOMIC_RELAXED);
+	__atomic_store_n(&watch->answered_count, asked_count, __ATOMIC_RELEASE);
+}
+
 static void *run(void *context)
 {
 	struct file_watch *watch = context;
@@ -76,16 +109,16 @@ static void *run(void *context)
 	for (uint32_t i = 0; i < watch->count; i++)
 		file_history_init(&watch->histories[i], watch->paths[i]);
 	sem_post(&watch->has_begun);
-	while (!wait_for(&watch->stop, FILE_WATCH_LOOK_MS)) {
-		uint32_t changed = 0;
+	for (;;) {
+		const struct timespec until = deadline_after_ms(FILE_WATCH_LOOK_MS);
 
-		for (uint32_t i = 0; i < watch->count; i++)
-			changed |=
-				(uint32_t)file_history_look(&watch->histories[i], watch->paths[i])
-				<< i;
-		__atomic_fetch_or(&watch->changed, changed, __ATOMIC_RELAXED);
+		while (sem_clockwait(&watch->wake, CLOCK_MONOTONIC, &until) == 0) {
+			if (__atomic_load_n(&watch->is_stopping, __ATOMIC_RELAXED))
+				return NULL;
+			answer(watch);
+		}
+		look(watch);
 	}
-	return NULL;
 }
 
 int file_watch_create(struct file_watch **result, const char *const *paths, uint32_t count)
@@ -97,7 +130,7 @@ int file_watch_create(struct file_watch **result, const char *const *paths, uint
 	if (!watch)
 		return -ENOMEM;
 	sem_init(&watch->has_begun, 0, 0);
-	sem_init(&watch->stop, 0, 0);
+	sem_init(&watch->wake, 0, 0);
 	watch->count = count;
 	for (uint32_t i = 0; i < count; i++) {
 		snprintf(watch->paths[i], sizeof(watch->paths[i]), "%s", paths[i]);
@@ -122,7 +155,8 @@ void file_watch_destroy(struct file_watch *watch)
 
 	if (!watch)
 		return;
-	sem_post(&watch->stop);
+	__atomic_store_n(&watch->is_stopping, true, __ATOMIC_RELAXED);
+	sem_post(&watch->wake);
 	if (watch->has_thread &&
 	    pthread_clockjoin_np(watch->thread, NULL, CLOCK_MONOTONIC, &until) != 0)
 		pthread_detach(watch->thread);
@@ -133,4 +167,26 @@ void file_watch_destroy(struct file_watch *watch)
 uint32_t file_watch_take(struct file_watch *watch)
 {
 	return __atomic_exchange_n(&watch->changed, 0, __ATOMIC_RELAXED);
+}
+
+void file_watch_ask(struct file_watch *watch)
+{
+	if (!watch->has_thread)
+		return;
+	__atomic_fetch_add(&watch->asked_count, 1, __ATOMIC_RELEASE);
+	sem_post(&watch->wake);
+}
+
+bool file_watch_has_answered(const struct file_watch *watch)
+{
+	return __atomic_load_n(&watch->answered_count, __ATOMIC_ACQUIRE) ==
+	       __atomic_load_n(&watch->asked_count, __ATOMIC_RELAXED);
+}
+
+uint32_t file_watch_pending(const struct file_watch *watch)
+{
+	if (!file_watch_has_answered(watch))
+		return UINT32_MAX;
+	return __atomic_load_n(&watch->unreported, __ATOMIC_RELAXED) |
+	       __atomic_load_n(&watch->changed, __ATOMIC_RELAXED);
 }

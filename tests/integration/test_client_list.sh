@@ -67,6 +67,7 @@ test_a_password_changes_under_clients_of_the_data_port() {
 	lists '^no connection or session has' --old-secrets || fail "no all-clear before the change"
 
 	"$GODWITCTL" user add "$secrets/users" app write --all-keys >"$secrets/new.secret" 2>"$WORK/output"
+	! lists '^no connection' --old-secrets || fail "an all-clear before the nodes have read the file"
 	wait_until 20 lists ' b +data +10\.77\.0\.254:[0-9]+ +app +old ' --old-secrets
 	kill -KILL "$LOAD"
 	wait_until 20 lists '^ *0 .* app +old +([3-9]|[1-5][0-9])s$' --old-secrets
@@ -85,7 +86,7 @@ test_a_member_with_other_old_secrets_prevents_the_all_clear() {
 	production_start a b
 	production_launch c --set node.name=c --set users.file="$secrets/users-c"
 	wait_until 60 are_well a b c
-	wait_until 20 lists '^no connection' --old-secrets
+	wait_until 20 lists '^the nodes know an old secret of the user web$' --old-secrets
 
 	cp "$secrets/users" "$secrets/next"
 	"$GODWITCTL" user remove "$secrets/next" web --old-secrets >"$WORK/output" 2>&1

@@ -98,6 +98,27 @@ static uint32_t count_old_secrets(const struct users *users)
 	return count;
 }
 
+/* Returns the names of the users who have an old secret, each once, or NULL without memory. */
+static json_t *list_old_users(const struct users *users)
+{
+	json_t *names = json_array();
+	int result = 0;
+
+	for (uint32_t i = 0; users && i < users->count; i++) {
+		const struct user *user = &users->items[i];
+		bool is_first = user->has_old_secret;
+
+		for (const struct user *other = users->items; is_first && other < user; other++)
+			is_first = !other->has_old_secret || strcmp(other->name, user->name) != 0;
+		if (is_first)
+			result |= json_array_append_new(names, json_string(user->name));
+	}
+	if (result == 0)
+		return names;
+	json_decref(names);
+	return nullptr;
+}
+
 json_t *clients_json(const struct client_findings *findings, uint32_t rows_max)
 {
 	json_t *old, *silent;
@@ -105,10 +126,11 @@ json_t *clients_json(const struct client_findings *findings, uint32_t rows_max)
 	qsort(findings->clients, findings->count, sizeof(*findings->clients), compare_requests);
 	old = list_old(findings, false, rows_max);
 	silent = list_old(findings, true, rows_max);
-	return json_pack("{so so so si sI si}", "clients", list_heaviest(findings, rows_max),
+	return json_pack("{so so so si sI si so}", "clients", list_heaviest(findings, rows_max),
 			 "with_old_secret", old, "silent_with_old_secret", silent, "client_count",
 			 findings->count, "history_s", (json_int_t)(findings->history_ms / 1000),
-			 "old_secret_count", count_old_secrets(findings->users));
+			 "old_secret_count", count_old_secrets(findings->users), "old_secret_users",
+			 list_old_users(findings->users));
 }
 
 /* users_digest() ignores the order of the lines, which decides which secrets are old. */
@@ -131,7 +153,9 @@ json_t *clients_member_json(const struct client_findings *findings, uint32_t row
 		digest_users(findings->users, digest);
 	sodium_bin2hex(text, sizeof(text), digest, sizeof(digest));
 	if (json_object_set_new(object, "users_digest", json_string(text)) == 0 &&
-	    json_object_set_new(object, "is_settled", json_boolean(findings->is_settled)) == 0)
+	    json_object_set_new(object, "is_settled", json_boolean(findings->is_settled)) == 0 &&
+	    json_object_set_new(object, "has_unread_users",
+				json_boolean(findings->has_unread_users)) == 0)
 		return object;
 	json_decref(object);
 	return nullptr;
@@ -143,8 +167,9 @@ json_t *clients_member_json(const struct client_findings *findings, uint32_t row
 struct totals {
 	json_int_t client_count;
 	json_int_t history_s;
-	/* These describe the first node with most old secrets. The digest is NULL if none has any. */
+	/* These describe the first node with most old secrets. The pointers are NULL if none has any. */
 	json_int_t old_secret_count;
+	const json_t *old_secret_users;
 	const json_t *users_digest;
 };
 
@@ -173,6 +198,7 @@ static struct totals add_up_figures(const json_t *answers)
 		totals.history_s = MIN(totals.history_s, json_integer_value(history_s));
 		if (old_count > totals.old_secret_count) {
 			totals.old_secret_count = old_count;
+			totals.old_secret_users = field_of(answer, "old_secret_users");
 			totals.users_digest = field_of(answer, "users_digest");
 		}
 	}
@@ -188,6 +214,9 @@ static const char *find_gap(const json_t *answer, const struct totals *totals)
 		return "is of release 0.7.0, which lists only Redis and memcached clients";
 	if (json_is_true(field_of(answer, "is_outside")))
 		return "has not joined its cluster, and does not know the other members";
+	if (json_is_true(field_of(answer, "has_unread_users")))
+		return "has not read its changed users.file: ask again in a few seconds, and then "
+		       "see cluster check";
 	if (totals->old_secret_count == 0)
 		return nullptr;
 	if (!json_equal(field_of(answer, "users_digest"), totals->users_digest))
@@ -232,14 +261,16 @@ json_t *clients_merge_json(const json_t *answers, uint32_t rows_max)
 	const struct totals totals = add_up_figures(answers);
 	json_t *nodes = inspection_nodes_json(answers);
 	json_t *unchecked = note_gaps(nodes, answers, &totals);
+	json_t *old_users =
+		totals.old_secret_users ? json_deep_copy(totals.old_secret_users) : json_array();
 
-	return json_pack("{so so so so sI sI sI so so}", "by_requests",
+	return json_pack("{so so so so sI sI sI so so so}", "by_requests",
 			 merge_list(answers, "clients", "requests_per_s", rows_max), "by_memory",
 			 merge_list(answers, "clients", "held_bytes", rows_max), "with_old_secret",
 			 merge_list(answers, "with_old_secret", "requests_per_s", rows_max),
 			 "silent_with_old_secret",
 			 merge_list(answers, "silent_with_old_secret", "requests_per_s", rows_max),
 			 "client_count", totals.client_count, "history_s", totals.history_s,
-			 "old_secret_count", totals.old_secret_count, "secrets_unchecked",
-			 unchecked, "nodes", nodes);
+			 "old_secret_count", totals.old_secret_count, "old_secret_users", old_users,
+			 "secrets_unchecked", unchecked, "nodes", nodes);
 }

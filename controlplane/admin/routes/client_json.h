@@ -11,13 +11,14 @@
 constexpr uint32_t CLIENT_ROWS_DEFAULT = 20;
 
 /* Returns {"clients", "with_old_secret", "silent_with_old_secret", "client_count", "history_s",
- * "old_secret_count"}, or NULL without memory. "clients" has the first 'rows_max' by requests and by
- * memory. The call reorders the findings' rows.
+ * "old_secret_count", "old_secret_users"}, or NULL without memory. "clients" has the first 'rows_max'
+ * by requests and by memory. The call reorders the findings' rows.
  */
 json_t *clients_json(const struct client_findings *findings, uint32_t rows_max);
 
-/* Returns the same for clients_merge_json(), which also needs "is_settled" and "users_digest". Only
- * members may see it, because a reader could test guesses of a secret by that digest.
+/* Returns the same for clients_merge_json(), which also needs "is_settled", "has_unread_users" and
+ * "users_digest". Only members may see it, because a reader could test guesses of a secret by that
+ * digest.
  */
 json_t *clients_member_json(const struct client_findings *findings, uint32_t rows_max);
 

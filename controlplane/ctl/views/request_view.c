@@ -228,18 +228,23 @@ int request_view_clients(const json_t *clients, const char *order, bool is_wide,
 /* Says that no client has an old secret, and of which clients the nodes cannot know that. */
 static void print_all_clear(const json_t *clients, bool has_silent, FILE *out)
 {
+	const json_t *users = json_value_at(clients, "old_secret_users");
 	char history[TABLE_NUMBER_SIZE];
 
 	fprintf(out, "no connection or %ssession has an old secret\n", has_silent ? "active " : "");
-	if (json_integer_at(clients, "old_secret_count") == 0)
-		fputs("no node knows an old secret; a new users.file takes a few seconds to "
-		      "count\n",
+	if (json_array_size(users) == 0) {
+		fputs("no node knows an old secret; if you have added a secret, copy users.file to "
+		      "the nodes\n",
 		      out);
-	else
-		fprintf(out,
-			"the nodes do not know programs that are not connected now, and may have "
-			"forgotten sessions that have been idle for over %s\n",
-			seconds_text(history, json_integer_at(clients, "history_s")));
+		return;
+	}
+	for (size_t i = 0; i < json_array_size(users); i++)
+		printable_line(out, "the nodes know an old secret of the user %s",
+			       json_text_at(json_array_get(users, i), ""));
+	fprintf(out,
+		"the nodes do not know programs that are not connected now, and may have "
+		"forgotten sessions that have been idle for over %s\n",
+		seconds_text(history, json_integer_at(clients, "history_s")));
 }
 
 int request_view_old_secrets(const json_t *clients, FILE *out)

@@ -71,12 +71,38 @@ static void the_thread_names_the_file(void)
 	unlink("file");
 }
 
+static uint32_t ask_for_pending(struct file_watch *watch)
+{
+	file_watch_ask(watch);
+	for (uint32_t i = 0; i < 30000 && !file_watch_has_answered(watch); i++)
+		usleep(1000);
+	return file_watch_pending(watch);
+}
+
+static void a_change_is_pending_at_once_and_until_it_is_taken(void)
+{
+	struct file_watch *watch;
+
+	CU_ASSERT_FATAL(file_watch_create(&watch, (const char *[]){ "other", "file" }, 2) == 0);
+	CU_ASSERT_EQUAL(ask_for_pending(watch), 0);
+	append("file", "a");
+	for (uint32_t i = 0, taken = 0; i < 600 && taken == 0; i++) {
+		CU_ASSERT_EQUAL(ask_for_pending(watch), 1u << 1);
+		usleep(50000);
+		taken = file_watch_take(watch);
+	}
+	CU_ASSERT_EQUAL(ask_for_pending(watch), 0);
+	file_watch_destroy(watch);
+	unlink("file");
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_file_is_reported_when_it_is_steady),
 		UNIT_TEST(a_swapped_link_is_a_change),
 		UNIT_TEST(the_thread_names_the_file),
+		UNIT_TEST(a_change_is_pending_at_once_and_until_it_is_taken),
 		{ NULL, NULL },
 	};
 	char folder[] = "/tmp/godwit-watch-XXXXXX";

@@ -36,8 +36,9 @@ static json_t *list_of_node(const char *secrets)
 			.requests = i,
 			.held_size = CLIENTS - i,
 		};
-	list = clients_member_json(&(struct client_findings){ clients, CLIENTS, 5000, users, true },
-				   CLIENT_ROWS_DEFAULT);
+	list = clients_member_json(
+		&(struct client_findings){ clients, CLIENTS, 5000, users, true, false },
+		CLIENT_ROWS_DEFAULT);
 	users_destroy(users);
 	return list;
 }
@@ -123,6 +124,30 @@ static void a_node_that_has_just_read_its_users_cannot_tell(void)
 	users_destroy(users);
 }
 
+static void a_node_that_has_not_read_its_file_cannot_tell(void)
+{
+	struct census_client none[1];
+	const struct client_findings findings = { .clients = none,
+						  .is_settled = true,
+						  .has_unread_users = true };
+
+	CU_ASSERT_EQUAL(count_unchecked(list_of_node("a"),
+					clients_member_json(&findings, CLIENT_ROWS_DEFAULT)),
+			1);
+}
+
+static void a_user_with_two_old_secrets_is_named_once(void)
+{
+	json_t *answers = json_pack("[{ss so}]", "name", "a", "body", list_of_node("abc"));
+	json_t *reply = clients_merge_json(answers, CLIENT_ROWS_DEFAULT);
+	json_t *expected = json_pack("[s]", "app");
+
+	CU_ASSERT(json_equal(json_object_get(reply, "old_secret_users"), expected));
+	json_decref(expected);
+	json_decref(reply);
+	json_decref(answers);
+}
+
 static void a_lack_of_memory_never_empties_a_list(void)
 {
 	uint32_t failures = 1;
@@ -153,6 +178,8 @@ int main(void)
 		UNIT_TEST(nodes_that_cannot_tell_are_named),
 		UNIT_TEST(a_node_with_as_many_but_other_old_secrets_cannot_tell),
 		UNIT_TEST(a_node_that_has_just_read_its_users_cannot_tell),
+		UNIT_TEST(a_node_that_has_not_read_its_file_cannot_tell),
+		UNIT_TEST(a_user_with_two_old_secrets_is_named_once),
 		UNIT_TEST(a_lack_of_memory_never_empties_a_list),
 		{ NULL, NULL },
 	};

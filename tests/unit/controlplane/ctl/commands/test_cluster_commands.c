@@ -317,12 +317,14 @@ static void no_old_secrets_are_reported_only_if_all_nodes_have_looked(void)
 		enum ctl_exit code;
 		const char *text;
 	} rows[] = {
-		{ "{\"secrets_unchecked\": [], \"history_s\": 90, \"old_secret_count\": 1}", CTL_OK,
-		  "no connection or session has an old secret\nthe nodes do not know programs that "
+		{ "{\"secrets_unchecked\": [], \"history_s\": 90, \"old_secret_users\": [\"web\"]}",
+		  CTL_OK,
+		  "no connection or session has an old secret\nthe nodes know an old secret of the "
+		  "user web\nthe nodes do not know programs that "
 		  "are not connected now, and may have forgotten sessions that have been idle for "
 		  "over 1m 30s\n" },
-		{ "{\"secrets_unchecked\": [], \"history_s\": 90, \"old_secret_count\": 0}", CTL_OK,
-		  "no node knows an old secret" },
+		{ "{\"secrets_unchecked\": [], \"history_s\": 90, \"old_secret_users\": []}",
+		  CTL_OK, "no node knows an old secret" },
 		{ "{\"secrets_unchecked\": [], \"history_s\": 9000, \"silent_with_old_secret\": "
 		  "[{\"address\": \"10.0.0.7:1\", \"secret\": \"old\", \"idle_s\": 7200}]}",
 		  CTL_OK, "10.0.0.7:1  -     old " },
