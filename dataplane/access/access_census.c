@@ -59,6 +59,7 @@ static void add_up(struct census_client *row, const struct census_client *client
 	row->held_size += client->held_size;
 	row->idle_ms = MIN(row->idle_ms, client->idle_ms);
 	row->is_silent &= client->is_silent;
+	row->is_crowded |= client->is_crowded;
 	if (client->heaviest > row->heaviest) {
 		row->heaviest = client->heaviest;
 		row->address = client->address;
@@ -86,6 +87,7 @@ static void displace(struct census_client *rows[PROBES_MAX], const struct census
 	}
 	if (weight_of(lightest) < weight_of(client) || urgency_of(client) > urgency)
 		*lightest = *client;
+	lightest->is_crowded = true;
 }
 
 static void merge(struct census_table table, const struct census_client *client)

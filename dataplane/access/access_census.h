@@ -28,6 +28,8 @@ struct census_client {
 	enum census_secret secret;
 	/* The client has only sessions that were idle for so long that it has probably crashed. */
 	bool is_silent;
+	/* A full table has dropped some client near this row. The table sets it. */
+	bool is_crowded;
 	uint32_t connection_count;
 	/* This constant string names the client's protocol. It is NULL in an unused row. */
 	const char *protocol;

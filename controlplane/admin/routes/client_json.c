@@ -61,6 +61,11 @@ static json_t *append_client(json_t *list, const struct census_client *client)
 	return nullptr;
 }
 
+static bool is_old(const struct census_client *client, bool is_silent)
+{
+	return client->secret == CENSUS_SECRET_OLD && client->is_silent == is_silent;
+}
+
 static json_t *list_old(const struct client_findings *findings, bool is_silent, uint32_t rows_max)
 {
 	json_t *list = json_array();
@@ -68,7 +73,7 @@ static json_t *list_old(const struct client_findings *findings, bool is_silent, 
 	for (uint32_t i = 0; i < findings->count && json_array_size(list) < rows_max; i++) {
 		const struct census_client *client = &findings->clients[i];
 
-		if (client->secret == CENSUS_SECRET_OLD && client->is_silent == is_silent)
+		if (is_old(client, is_silent))
 			list = append_client(list, client);
 	}
 	return list;
@@ -87,6 +92,24 @@ static json_t *list_heaviest(const struct client_findings *findings, uint32_t ro
 	for (uint32_t i = 0; i < findings->count && i < 2 * rows_max; i++)
 		list = append_client(list, &findings->clients[i]);
 	return list;
+}
+
+static uint32_t count_old(const struct client_findings *findings, bool is_silent)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < findings->count; i++)
+		count += is_old(&findings->clients[i], is_silent);
+	return count;
+}
+
+static bool has_dropped_clients(const struct client_findings *findings)
+{
+	for (uint32_t i = 0; i < findings->count; i++) {
+		if (findings->clients[i].is_crowded)
+			return true;
+	}
+	return false;
 }
 
 static uint32_t count_old_secrets(const struct users *users)
@@ -126,11 +149,14 @@ json_t *clients_json(const struct client_findings *findings, uint32_t rows_max)
 	qsort(findings->clients, findings->count, sizeof(*findings->clients), compare_requests);
 	old = list_old(findings, false, rows_max);
 	silent = list_old(findings, true, rows_max);
-	return json_pack("{so so so si sI si so}", "clients", list_heaviest(findings, rows_max),
-			 "with_old_secret", old, "silent_with_old_secret", silent, "client_count",
-			 findings->count, "history_s", (json_int_t)(findings->history_ms / 1000),
-			 "old_secret_count", count_old_secrets(findings->users), "old_secret_users",
-			 list_old_users(findings->users));
+	return json_pack(
+		"{so so so si sI si so si si sb}", "clients", list_heaviest(findings, rows_max),
+		"with_old_secret", old, "silent_with_old_secret", silent, "client_count",
+		findings->count, "history_s", (json_int_t)(findings->history_ms / 1000),
+		"old_secret_count", count_old_secrets(findings->users), "old_secret_users",
+		list_old_users(findings->users), "with_old_secret_count",
+		count_old(findings, false), "silent_with_old_secret_count",
+		count_old(findings, true), "has_dropped_clients", has_dropped_clients(findings));
 }
 
 /* users_digest() ignores the order of the lines, which decides which secrets are old. */
@@ -166,6 +192,9 @@ json_t *clients_member_json(const struct client_findings *findings, uint32_t row
 /* Holds the figures of all nodes together. */
 struct totals {
 	json_int_t client_count;
+	json_int_t with_old_secret_count;
+	json_int_t silent_with_old_secret_count;
+	bool has_dropped_clients;
 	json_int_t history_s;
 	/* These describe the first node with most old secrets. The pointers are NULL if none has any. */
 	json_int_t old_secret_count;
@@ -176,6 +205,13 @@ struct totals {
 static const json_t *field_of(const json_t *answer, const char *name)
 {
 	return json_object_get(json_object_get(answer, "body"), name);
+}
+
+/* Returns how many rows the node has for 'list'. One of release 0.7.0 does not send 'count'. */
+static json_int_t count_rows(const json_t *answer, const char *list, const char *count)
+{
+	return MAX(json_integer_value(field_of(answer, count)),
+		   (json_int_t)json_array_size(field_of(answer, list)));
 }
 
 static struct totals add_up_figures(const json_t *answers)
@@ -189,12 +225,14 @@ static struct totals add_up_figures(const json_t *answers)
 		const json_int_t old_count =
 			json_integer_value(field_of(answer, "old_secret_count"));
 
-		if (!history_s) {
-			totals.client_count +=
-				(json_int_t)json_array_size(field_of(answer, "clients"));
+		totals.client_count += count_rows(answer, "clients", "client_count");
+		totals.with_old_secret_count +=
+			count_rows(answer, "with_old_secret", "with_old_secret_count");
+		totals.silent_with_old_secret_count += count_rows(answer, "silent_with_old_secret",
+								  "silent_with_old_secret_count");
+		totals.has_dropped_clients |= json_is_true(field_of(answer, "has_dropped_clients"));
+		if (!history_s)
 			continue;
-		}
-		totals.client_count += json_integer_value(field_of(answer, "client_count"));
 		totals.history_s = MIN(totals.history_s, json_integer_value(history_s));
 		if (old_count > totals.old_secret_count) {
 			totals.old_secret_count = old_count;
@@ -264,13 +302,16 @@ json_t *clients_merge_json(const json_t *answers, uint32_t rows_max)
 	json_t *old_users =
 		totals.old_secret_users ? json_deep_copy(totals.old_secret_users) : json_array();
 
-	return json_pack("{so so so so sI sI sI so so so}", "by_requests",
+	return json_pack("{so so so so sI sI sI sb sI sI so so so}", "by_requests",
 			 merge_list(answers, "clients", "requests_per_s", rows_max), "by_memory",
 			 merge_list(answers, "clients", "held_bytes", rows_max), "with_old_secret",
 			 merge_list(answers, "with_old_secret", "requests_per_s", rows_max),
 			 "silent_with_old_secret",
 			 merge_list(answers, "silent_with_old_secret", "requests_per_s", rows_max),
-			 "client_count", totals.client_count, "history_s", totals.history_s,
+			 "client_count", totals.client_count, "with_old_secret_count",
+			 totals.with_old_secret_count, "silent_with_old_secret_count",
+			 totals.silent_with_old_secret_count, "has_dropped_clients",
+			 totals.has_dropped_clients, "history_s", totals.history_s,
 			 "old_secret_count", totals.old_secret_count, "old_secret_users", old_users,
 			 "secrets_unchecked", unchecked, "nodes", nodes);
 }

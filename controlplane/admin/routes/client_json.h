@@ -10,9 +10,10 @@
 /* A list of clients has at most so many rows, unless all are asked for. */
 constexpr uint32_t CLIENT_ROWS_DEFAULT = 20;
 
-/* Returns {"clients", "with_old_secret", "silent_with_old_secret", "client_count", "history_s",
- * "old_secret_count", "old_secret_users"}, or NULL without memory. "clients" has the first 'rows_max'
- * by requests and by memory. The call reorders the findings' rows.
+/* Returns the lists "clients", "with_old_secret" and "silent_with_old_secret" with their full counts,
+ * and "history_s", "old_secret_count" and "old_secret_users"; or NULL without memory. The counts are
+ * too low if "has_dropped_clients" is true. "clients" has the first 'rows_max' by requests and by
+ * memory. The call reorders the findings' rows.
  */
 json_t *clients_json(const struct client_findings *findings, uint32_t rows_max);
 

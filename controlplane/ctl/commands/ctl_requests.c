@@ -140,21 +140,39 @@ static enum ctl_exit judge_old_secrets(struct ctl *ctl, const json_t *reply)
 			    name, json_text_at(json_find_named(reply, "nodes", name), "gap"));
 }
 
-static enum ctl_exit print_clients(struct ctl *ctl, const json_t *reply, const char *list)
+/* Says so if the nodes have more clients than the 'shown' rows. They have counted 'count'. */
+static void remark_on_missing_rows(struct ctl *ctl, const json_t *reply, size_t shown,
+				   uint64_t count, bool is_all)
+{
+	const bool has_dropped = json_is_true(json_value_at(reply, "has_dropped_clients"));
+
+	if (shown < count)
+		fprintf(command_remarks(ctl), "these are %zu of %s%" PRIu64 " rows; %s\n", shown,
+			has_dropped ? "at least " : "", count,
+			is_all ? "the members share 5,000 equally" : "--all shows up to 5,000");
+	if (has_dropped && shown > 0)
+		fputs("a node has more clients than it can tell apart, so some may be missing\n",
+		      command_remarks(ctl));
+}
+
+static enum ctl_exit print_clients(struct ctl *ctl, const json_t *reply, const char *list,
+				   bool is_all)
 {
 	const bool by_secret = strcmp(list, "with_old_secret") == 0;
-	const uint64_t count = json_integer_at(reply, "client_count");
-	const size_t shown = json_array_size(json_value_at(reply, list));
+	uint64_t count =
+		json_integer_at(reply, by_secret ? "with_old_secret_count" : "client_count");
+	size_t shown = json_array_size(json_value_at(reply, list));
 
 	if (ctl->output == CTL_OUTPUT_JSON)
 		return command_print_json(ctl, reply);
 	if ((by_secret ? request_view_old_secrets(reply, ctl->out)
 		       : request_view_clients(reply, list, ctl->is_wide, ctl->out)) != 0)
 		return command_fail(ctl, CTL_ERROR, "out of memory");
-	if (!by_secret && shown < count)
-		fprintf(command_remarks(ctl),
-			"these are %zu of %" PRIu64 " rows; --all shows up to 5,000\n", shown,
-			count);
+	if (by_secret) {
+		count += json_integer_at(reply, "silent_with_old_secret_count");
+		shown += json_array_size(json_value_at(reply, "silent_with_old_secret"));
+	}
+	remark_on_missing_rows(ctl, reply, shown, count, is_all);
 	return CTL_OK;
 }
 
@@ -175,7 +193,7 @@ static enum ctl_exit run_clients(struct ctl *ctl, int argc, char **argv)
 	if (code == CTL_OK && by_secret)
 		code = judge_old_secrets(ctl, reply);
 	if (code == CTL_OK)
-		code = print_clients(ctl, reply, list);
+		code = print_clients(ctl, reply, list, all);
 	json_decref(reply);
 	return code;
 }

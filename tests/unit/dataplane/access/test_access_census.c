@@ -49,6 +49,34 @@ static void an_idle_client_with_an_old_secret_keeps_its_row(void)
 	CU_ASSERT_EQUAL(count_old_connections(false), 2);
 }
 
+static bool is_crowded(struct census_table table)
+{
+	bool is_found = false;
+
+	for (uint32_t i = 0; i < table.row_count; i++)
+		is_found |= table.rows[i].protocol && table.rows[i].is_crowded;
+	return is_found;
+}
+
+/* The reader's table is large enough, and has a row for each client already. */
+static void a_reader_learns_that_a_census_has_dropped_clients(void)
+{
+	static struct census_client many[16 * CENSUS_ROWS];
+	const struct census_table table = { many, 16 * CENSUS_ROWS };
+	struct census *census = census_create();
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(census);
+	for (uint32_t ipv4 = 1; ipv4 <= CENSUS_ROWS + 1; ipv4++) {
+		census_table_add(table, client_at(ipv4, CENSUS_SECRET_NEWEST, 1));
+		census_add(census, client_at(ipv4, CENSUS_SECRET_NEWEST, 1));
+	}
+	CU_ASSERT_FALSE(is_crowded(table));
+	census_publish(census, 1000, 1000);
+	census_read(census, 1000, table);
+	CU_ASSERT_TRUE(is_crowded(table));
+	census_destroy(census);
+}
+
 static void crashed_clients_do_not_hide_a_live_one(void)
 {
 	const struct census_table table = empty_table();
@@ -106,6 +134,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(an_idle_client_with_an_old_secret_keeps_its_row),
+		UNIT_TEST(a_reader_learns_that_a_census_has_dropped_clients),
 		UNIT_TEST(crashed_clients_do_not_hide_a_live_one),
 		UNIT_TEST(idle_clients_with_an_old_secret_leave_room_for_a_busy_one),
 		UNIT_TEST(a_published_client_has_a_rate_and_grows_idle),

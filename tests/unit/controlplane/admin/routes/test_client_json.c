@@ -67,6 +67,35 @@ static void each_list_has_its_heaviest_clients(void)
 	json_decref(answers);
 }
 
+static void the_counts_include_the_rows_that_are_left_out(void)
+{
+	static struct census_client clients[CLIENTS];
+	const struct client_findings findings = { .clients = clients, .count = CLIENTS };
+
+	for (uint32_t i = 0; i < CLIENTS; i++)
+		clients[i] = (struct census_client){ .protocol = "data",
+						     .secret = CENSUS_SECRET_OLD,
+						     .is_silent = i < 30 };
+	for (uint32_t is_crowded = 0; is_crowded <= 1; is_crowded++) {
+		json_t *answers, *reply;
+
+		clients[CLIENTS / 2].is_crowded = is_crowded;
+		answers = json_pack("[{ss so} {ss so}]", "name", "a", "body",
+				    clients_member_json(&findings, CLIENT_ROWS_DEFAULT), "name",
+				    "b", "body", list_of_node("ab"));
+		reply = clients_merge_json(answers, CLIENT_ROWS_DEFAULT);
+		CU_ASSERT_EQUAL(json_integer_value(json_object_get(reply, "with_old_secret_count")),
+				70 + 1);
+		CU_ASSERT_EQUAL(
+			json_integer_value(json_object_get(reply, "silent_with_old_secret_count")),
+			30 + 1);
+		CU_ASSERT_EQUAL(json_is_true(json_object_get(reply, "has_dropped_clients")),
+				is_crowded);
+		json_decref(reply);
+		json_decref(answers);
+	}
+}
+
 static void nodes_that_cannot_tell_are_named(void)
 {
 	json_t *answers =
@@ -175,6 +204,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(each_list_has_its_heaviest_clients),
+		UNIT_TEST(the_counts_include_the_rows_that_are_left_out),
 		UNIT_TEST(nodes_that_cannot_tell_are_named),
 		UNIT_TEST(a_node_with_as_many_but_other_old_secrets_cannot_tell),
 		UNIT_TEST(a_node_that_has_just_read_its_users_cannot_tell),

@@ -353,6 +353,34 @@ static void no_old_secrets_are_reported_only_if_all_nodes_have_looked(void)
 	}
 }
 
+static void a_shortened_list_of_old_secrets_says_so(void)
+{
+	static const struct {
+		const char *counts;
+		const char *remark;
+	} rows[] = {
+		{ "\"with_old_secret_count\": 1", "" },
+		{ "\"with_old_secret_count\": 30, \"silent_with_old_secret_count\": 2",
+		  "these are 1 of 32 rows; --all shows up to 5,000\n" },
+		{ "\"with_old_secret_count\": 4096, \"has_dropped_clients\": true",
+		  "these are 1 of at least 4096 rows; --all shows up to 5,000\n"
+		  "a node has more clients than it can tell apart, so some may be missing\n" },
+	};
+	char reply[256];
+	const struct fake_step steps[] = {
+		{ .request = "GET /v1/clients", .status = 200, .reply = reply },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		snprintf(reply, sizeof(reply), "{\"with_old_secret\": [{}], %s}", rows[i].counts);
+		ctl_run_steps(&run, steps, CTL_WORDS("clients", "--old-secrets"));
+		CU_ASSERT_STRING_EQUAL(run.err, rows[i].remark);
+		ctl_run_fini(&run);
+	}
+}
+
 static void partitions_are_listed_all_or_of_one_node(void)
 {
 	static const struct fake_step steps[] = {
@@ -860,6 +888,7 @@ int main(void)
 		UNIT_TEST(nodes_are_listed_with_a_mark_at_the_one_asked),
 		UNIT_TEST(wide_nodes_have_their_release_and_port),
 		UNIT_TEST(no_old_secrets_are_reported_only_if_all_nodes_have_looked),
+		UNIT_TEST(a_shortened_list_of_old_secrets_says_so),
 		UNIT_TEST(partitions_are_listed_all_or_of_one_node),
 		UNIT_TEST(partitions_are_listed_when_their_load_is_not_known),
 		UNIT_TEST(a_node_without_partitions_is_not_one_that_is_not_there),
