@@ -10,6 +10,7 @@
 
 #include "dataplane/transport/transport_client_seal.h"
 #include "dataplane/wire/wire_opcode.h"
+#include "dataplane/wire/wire_part.h"
 
 /* After a worker's pause, at most this many full bursts count as having arrived during the pause.
  */
@@ -93,11 +94,32 @@ static void plan_samples(struct core *core)
 uint32_t request_watch_datagrams(const struct core *core)
 {
 	return (uint32_t)(core_counter_read(&core->counters, COUNT_REQUESTS) +
-			  core_counter_read(&core->counters, COUNT_FORWARDS_SENT));
+			  core_counter_read(&core->counters, COUNT_FORWARDS_SENT) -
+			  __atomic_load_n(&core->watch->further_parts, __ATOMIC_RELAXED));
+}
+
+/* Returns whether the request only continues a large value. The client's operation is the write that
+ * follows the parts, or the read that begins them.
+ */
+static bool is_further_part(const struct packet_view *view, const struct wire_request_op *op)
+{
+	if (view->wire.op_count != 1 || !wire_opcode_is_part(op->opcode))
+		return false;
+	return op->opcode == WIRE_PUT_PART || (op->flags & WIRE_HAS_VERSION) ||
+	       (op->value_size == WIRE_GET_PART_SIZE && wire_get_part_read(op->value).offset > 0);
+}
+
+void request_watch_note_part(struct core *core, const struct packet_view *view,
+			     const struct wire_request_op *op)
+{
+	struct request_watch *watch = core->watch;
+
+	if (is_further_part(view, op))
+		__atomic_store_n(&watch->further_parts, watch->further_parts + 1, __ATOMIC_RELAXED);
 }
 
 /* The datagrams of nodes are sampled too, because request_watch_datagrams() includes them. */
-void request_watch_note_sender(struct core *core, const struct packet_view *view)
+static void note_sender(struct core *core, const struct packet_view *view)
 {
 	struct request_watch *watch = core->watch;
 	struct request_sender sample = { .datagrams_before = watch->datagrams_before };
@@ -141,11 +163,24 @@ void request_watch_note(struct core *core, const struct request *request, uint32
 			uint32_t end)
 {
 	/* A request of several batches comes here for each, and has no answer yet at the first. */
-	if (request->view->wire.op_count <= SHARD_BATCH_MAX || request->at == request->reply)
-		request_watch_note_sender(core, request->view);
+	if ((request->view->wire.op_count <= SHARD_BATCH_MAX || request->at == request->reply) &&
+	    !is_further_part(request->view, &core->batch.ops[first].wire))
+		note_sender(core, request->view);
 	for (uint32_t i = first; i < end; i++)
 		note_operation(core, request->view, &core->batch.ops[i].wire,
 			       core->batch.ops[i].refusal == WIRE_OK);
+}
+
+void request_watch_note_forward(struct core *core, const struct request *request)
+{
+	const uint8_t *end = request->payload + request->view->payload_size;
+	struct wire_request_op op;
+
+	if (wire_request_op_read(request->payload + WIRE_HEADER_SIZE, end, &op) &&
+	    is_further_part(request->view, &op))
+		request_watch_note_part(core, request->view, &op);
+	else
+		note_sender(core, request->view);
 }
 
 void request_watch_note_direct(struct core *core, const struct key_ref *keys, uint32_t count)
@@ -153,7 +188,7 @@ void request_watch_note_direct(struct core *core, const struct key_ref *keys, ui
 	const struct packet_view view = { .is_local = true,
 					  .source_port = (uint16_t)(core->index + 1) };
 
-	request_watch_note_sender(core, &view);
+	note_sender(core, &view);
 	for (const struct key_ref *key = keys; key < keys + count; key++) {
 		const struct wire_request_op op = { .opcode = WIRE_GET,
 						    .key = key->bytes,

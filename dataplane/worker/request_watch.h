@@ -83,6 +83,8 @@ struct request_watch {
 	uint64_t senders_due_ms;
 	/* This is request_watch_datagrams() before the burst whose senders are being sampled. */
 	uint32_t datagrams_before;
+	/* This counts the requests that only continue a large value. It is naturally atomic. */
+	uint32_t further_parts;
 	/* This is the slow request of the present burst, unless its request_count is 0. */
 	struct request_note slow;
 	struct request_times times;
@@ -177,17 +179,25 @@ void request_watch_slice(struct core *core, uint64_t ticks);
 void request_watch_note(struct core *core, const struct request *request, uint32_t first,
 			uint32_t end);
 
-/* Notes the sender of a request that is executed or forwarded, if senders are being sampled. Call it
- * before the datagram changes, if core->watching is not 0.
+/* Keeps a GET_PART or PUT_PART out of the clients' rates if it only continues a large value. Call it
+ * before executing or refusing 'op'.
  */
-void request_watch_note_sender(struct core *core, const struct packet_view *view);
+void request_watch_note_part(struct core *core, const struct packet_view *view,
+			     const struct wire_request_op *op);
+
+/* Does the same for a request that is forwarded, and notes its sender if senders are being sampled.
+ * Call it before the datagram changes, if core->watching is not 0 or the request begins with a part.
+ */
+void request_watch_note_forward(struct core *core, const struct request *request);
 
 /* Notes keys as sampled or slow that a front has read directly, by worker_direct_read.h. */
 void request_watch_note_direct(struct core *core, const struct key_ref *keys, uint32_t count);
 
 /* ---- for the control thread ---- */
 
-/* Returns how many requests the core has executed or forwarded, modulo 2^32. Any thread may ask. */
+/* Returns how many requests the core has executed or forwarded, modulo 2^32, without those that only
+ * continue a large value. Any thread may ask.
+ */
 uint32_t request_watch_datagrams(const struct core *core);
 
 /* From now on a request that takes 'us' or longer is slow; 0 = none is. Any thread. */

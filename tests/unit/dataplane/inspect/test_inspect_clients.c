@@ -5,6 +5,7 @@
 #include <pthread.h>
 
 #include "dataplane/dataplane_state.h"
+#include "dataplane/wire/wire_part.h"
 #include "dataplane/worker/request_watch.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_cluster.h"
@@ -78,20 +79,22 @@ static struct session_answer grant(struct core *core, struct session_greeting gr
 	return answer;
 }
 
-/* Sends one datagram of so many GETs to the client's node, as a burst of its own. */
-static void send_gets(struct unit_client *client, uint32_t count)
+/* Sends one datagram with 'count' copies of 'op' to the client's node, as a burst of its own. */
+static void send_copies(struct unit_client *client, struct wire_request_op op, uint32_t count)
 {
-	const struct wire_request_op op = unit_operation(WIRE_GET, "key", nullptr);
-	struct core *core = cluster.nodes[client->node].cores[0];
 	struct unit_datagram datagram;
 
 	unit_request_begin(&datagram, client);
 	for (uint32_t i = 0; i < count; i++)
 		unit_request_add(&datagram, &op);
-	request_watch_burst(core, 1, 1);
-	for (uint32_t i = 0; client->node != A && i < WORKERS; i++)
-		request_watch_burst(cluster.nodes[A].cores[i], 1, 1);
+	for (uint32_t i = 0; i < NODE_COUNT * WORKERS; i++)
+		request_watch_burst(cluster.nodes[i / WORKERS].cores[i % WORKERS], 1, 1);
 	CU_ASSERT(unit_cluster_exchange(&cluster, client, 0, &datagram, reply) > 0);
+}
+
+static void send_gets(struct unit_client *client, uint32_t count)
+{
+	send_copies(client, unit_operation(WIRE_GET, "key", nullptr), count);
 }
 
 static void end_period(uint64_t ms)
@@ -142,6 +145,46 @@ static void forwarded_requests_count_only_where_the_client_sends_them(void)
 	for (uint32_t i = 0; i < CENSUS_ROWS; i++)
 		CU_ASSERT_PTR_NULL(rows[i].protocol);
 	unit_cluster_destroy(&cluster);
+}
+
+/* Sends the parts of a value and a write, and then reads as many parts. */
+static void write_and_read_in_parts(struct unit_client *client, uint32_t upload)
+{
+	constexpr uint32_t size = WIRE_PART_SIZE_MIN;
+	constexpr uint32_t total = 8 * size;
+	uint8_t value[WIRE_PUT_PART_SIZE + size] = {};
+	struct wire_request_op op = unit_operation(WIRE_PUT_PART, "key", nullptr);
+
+	op.value = value;
+	op.value_size = sizeof(value);
+	for (uint32_t offset = 0; offset < total; offset += size) {
+		wire_put_part_write(value, &(struct wire_put_part){ upload, total, offset, size });
+		send_copies(client, op, 1);
+	}
+	send_copies(client, unit_operation(WIRE_SET, "key", "value"), 1);
+	op.opcode = WIRE_GET_PART;
+	op.value_size = WIRE_GET_PART_SIZE;
+	for (uint32_t offset = 0; offset < total; offset += size) {
+		wire_get_part_write(value, &(struct wire_get_part){ offset, size });
+		send_copies(client, op, 1);
+	}
+}
+
+static void the_parts_of_a_value_count_as_one_operation(void)
+{
+	for (uint32_t node = A; node <= B; node++) {
+		struct unit_client client = { .ipv4 = HOST, .port = 1, .node = node };
+
+		begin();
+		unit_cluster_hello(&cluster, &client);
+		for (uint32_t i = 1; i <= 3; i++) {
+			unit_cluster_advance(&cluster, 100);
+			write_and_read_in_parts(&client, i);
+		}
+		end_period(1000);
+		CU_ASSERT_EQUAL(row_of(node, HOST).requests, 2 * 3);
+		unit_cluster_destroy(&cluster);
+	}
 }
 
 /* Opens an encrypted session at A, with the secret that is the text 'secret'. */
@@ -284,6 +327,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(rates_count_operations_also_of_short_floods),
 		UNIT_TEST(forwarded_requests_count_only_where_the_client_sends_them),
+		UNIT_TEST(the_parts_of_a_value_count_as_one_operation),
 		UNIT_TEST(an_idle_session_follows_the_users),
 		UNIT_TEST(a_client_is_as_idle_as_its_last_used_session),
 		UNIT_TEST(full_tables_are_read_in_slices_and_shorten_the_history),
