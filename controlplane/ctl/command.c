@@ -64,7 +64,7 @@ enum ctl_exit command_fail_for_several_nodes(struct ctl *ctl, const char *option
 
 bool command_take_word(int *argc, char **argv, const char *word)
 {
-	for (int i = 1; i < *argc; i++) {
+	for (int i = 1; i < *argc && strcmp(argv[i], "--") != 0; i++) {
 		if (strcmp(argv[i], word) != 0)
 			continue;
 		memmove(argv + i, argv + i + 1, (size_t)(*argc - i) * sizeof(*argv));
@@ -78,7 +78,7 @@ const char *command_take_option(int *argc, char **argv, const char *option)
 {
 	size_t size = strlen(option);
 
-	for (int i = 1; i < *argc; i++) {
+	for (int i = 1; i < *argc && strcmp(argv[i], "--") != 0; i++) {
 		bool is_joined = strncmp(argv[i], option, size) == 0 && argv[i][size] == '=';
 		const char *value = is_joined ? argv[i] + size + 1 : argv[i + 1];
 		int words = is_joined ? 1 : 2;
@@ -90,6 +90,23 @@ const char *command_take_option(int *argc, char **argv, const char *option)
 		return value;
 	}
 	return NULL;
+}
+
+enum ctl_exit command_end_options(struct ctl *ctl, int *argc, char **argv)
+{
+	for (int i = 1; i < *argc; i++) {
+		if (strcmp(argv[i], "--") == 0) {
+			memmove(argv + i, argv + i + 1, (size_t)(*argc - i) * sizeof(*argv));
+			--*argc;
+			break;
+		}
+		if (argv[i][0] == '-' && argv[i][1])
+			return command_usage(ctl,
+					     "the option '%s' is unknown, repeated or without its "
+					     "value; put a word that is no option after '--'",
+					     argv[i]);
+	}
+	return CTL_OK;
 }
 
 bool command_read_partition(const char *text, json_int_t *partition)

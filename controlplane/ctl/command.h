@@ -120,11 +120,16 @@ extern const struct command commands_secure[];
 enum ctl_exit command_usage(struct ctl *ctl, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 
-/* Takes 'word' out of argv[1..], which becomes shorter; whether it was there. */
+/* Takes 'word' out of argv[1..], which becomes shorter; whether it was there before any "--". */
 bool command_take_word(int *argc, char **argv, const char *word);
 
-/* Takes "OPTION VALUE" or "OPTION=VALUE" out of argv[1..]; the value, or NULL when it was not there. */
+/* Takes "OPTION VALUE" or "OPTION=VALUE" out of argv[1..]; the value, or NULL when it was not there before any "--". */
 const char *command_take_option(int *argc, char **argv, const char *option);
+
+/* Takes "--" out of argv[1..], and refuses a word before it that looks like an option. A command that
+ * has arguments calls this when it has taken all its options.
+ */
+enum ctl_exit command_end_options(struct ctl *ctl, int *argc, char **argv);
 
 /* Reads a partition's number; false when 'text' is none. Whether there is such a partition is for the node to say. */
 bool command_read_partition(const char *text, json_int_t *partition);

@@ -66,7 +66,7 @@ test_a_damaged_file_restores_nothing() {
 	gzip <"$WORK/backup" | expect_outcome 5 'Unpack a compressed one' at 1 restore -
 	expect_outcome 5 'need -i' at 1 restore - </dev/null
 	expect_outcome 5 'Is a directory' at 1 restore "$WORK"
-	expect_outcome 2 "unexpected argument '--force'" at 1 restore --force "$WORK/backup"
+	expect_outcome 2 "the option '--force' is unknown" at 1 restore --force "$WORK/backup"
 	expect_equal "keys" "$(at 1 keys)" ""
 }
 

@@ -17,12 +17,13 @@
 
 #define WRITE_SIZE (256u << 10)
 
+/* On CTL_OK, argv[1] is the file. */
 static enum ctl_exit expect_file(struct ctl *ctl, int argc, char **argv)
 {
-	for (int i = 1; i < argc; i++) {
-		if (i > 1 || (argv[i][0] == '-' && argv[i][1]))
-			return command_usage(ctl, "unexpected argument '%s'", argv[i]);
-	}
+	if (command_end_options(ctl, &argc, argv) != CTL_OK)
+		return CTL_USAGE;
+	if (argc > 2)
+		return command_usage(ctl, "unexpected argument '%s'", argv[2]);
 	return argc == 2 && argv[1][0] ? CTL_OK : command_usage(ctl, "expected a file, or -");
 }
 

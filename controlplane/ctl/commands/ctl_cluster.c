@@ -467,13 +467,14 @@ static enum ctl_exit wait_for_join(struct ctl *ctl)
 
 static enum ctl_exit run_join(struct ctl *ctl, int argc, char **argv)
 {
-	json_t *seeds = json_array();
+	json_t *seeds;
 	enum ctl_exit code;
 
-	if (argc < 2) {
-		json_decref(seeds);
+	if (command_end_options(ctl, &argc, argv) != CTL_OK)
+		return CTL_USAGE;
+	if (argc < 2)
 		return command_usage(ctl, "expected the bus address of a member");
-	}
+	seeds = json_array();
 	for (int i = 1; i < argc; i++)
 		json_array_append_new(seeds, json_string(argv[i]));
 	code = admin_order(ctl, "/v1/cluster/join", json_pack("{so}", "seeds", seeds));
@@ -559,6 +560,8 @@ static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 	bool is_off = command_take_word(&argc, argv, "--is-off");
 	enum ctl_exit code;
 
+	if (command_end_options(ctl, &argc, argv) != CTL_OK)
+		return CTL_USAGE;
 	if (argc != 2)
 		return command_usage(ctl, "expected the name of a dead node");
 	code = admin_order(ctl, "/v1/cluster/remove",
@@ -573,6 +576,8 @@ static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 
 static enum ctl_exit run_copies(struct ctl *ctl, int argc, char **argv)
 {
+	if (command_end_options(ctl, &argc, argv) != CTL_OK)
+		return CTL_USAGE;
 	if (argc != 2 || strlen(argv[1]) != 1 || !strchr("123", argv[1][0]))
 		return command_usage(ctl, "expected 1, 2 or 3");
 	return admin_order(ctl, "/v1/cluster/copies",

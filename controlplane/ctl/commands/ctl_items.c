@@ -231,6 +231,8 @@ static enum ctl_exit run_flush(struct ctl *ctl, int argc, char **argv)
 	uint32_t delay_ms = 0;
 	enum ctl_exit code;
 
+	if (command_end_options(ctl, &argc, argv) != CTL_OK)
+		return CTL_USAGE;
 	if (argc > 2)
 		return command_usage(ctl, "unexpected argument '%s'", argv[2]);
 	if (argc == 2 && (duration_parse(argv[1], &delay_ms) != 0 || delay_ms == 0))

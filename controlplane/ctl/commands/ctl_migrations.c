@@ -135,6 +135,8 @@ static enum ctl_exit run_migrate(struct ctl *ctl, int argc, char **argv)
 	struct wait wait = { .since_ms = command_steady_ms() };
 	enum ctl_exit code;
 
+	if (command_end_options(ctl, &argc, argv) != CTL_OK)
+		return CTL_USAGE;
 	if (argc != 3 || !command_read_partition(argv[1], &wait.partition))
 		return command_usage(ctl, "expected a partition's number and a node's name");
 	wait.to = argv[2];
@@ -151,6 +153,8 @@ static enum ctl_exit run_cancel(struct ctl *ctl, int argc, char **argv)
 	char path[64];
 	json_t *reply;
 
+	if (command_end_options(ctl, &argc, argv) != CTL_OK)
+		return CTL_USAGE;
 	if (argc != 2 || !command_read_partition(argv[1], &partition))
 		return command_usage(ctl, "expected a partition's number");
 	snprintf(path, sizeof(path), "/v1/migrations/%" JSON_INTEGER_FORMAT, partition);
@@ -173,9 +177,11 @@ static enum ctl_exit order_rate(struct ctl *ctl, const char *path, const char *k
 				char **argv)
 {
 	enum ctl_exit code;
-	json_t *request = argc == 2 ? json_pack("{ss}", "rate", argv[1]) : NULL;
-	json_t *reply;
+	json_t *request, *reply;
 
+	if (command_end_options(ctl, &argc, argv) != CTL_OK)
+		return CTL_USAGE;
+	request = argc == 2 ? json_pack("{ss}", "rate", argv[1]) : NULL;
 	if (!request)
 		return command_usage(ctl, "expected a size, or none");
 	code = admin_post(ctl, path, request, &reply);

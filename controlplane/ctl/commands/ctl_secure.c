@@ -42,14 +42,10 @@ static enum ctl_exit check_name(struct ctl *ctl, const char *name)
 
 static enum ctl_exit check_folder_and_hosts(struct ctl *ctl, int argc, char **argv)
 {
-	if (argc < 3 || argv[1][0] == '-')
+	if (argc < 3)
 		return command_usage(
 			ctl, "expected a directory, and the names or addresses of the nodes");
 	for (int i = 2; i < argc; i++) {
-		if (argv[i][0] == '-')
-			return command_usage(
-				ctl, "the option '%s' is unknown, repeated or without its value",
-				argv[i]);
 		if (!is_host(argv[i]))
 			return command_usage(
 				ctl, "'%s': expected a host's name or address, without a port",
@@ -95,6 +91,8 @@ static enum ctl_exit run_init_cluster(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code = first_options_take(ctl, &config, &argc, argv);
 
 	if (code == CTL_OK)
+		code = command_end_options(ctl, &argc, argv);
+	if (code == CTL_OK)
 		code = check_folder_and_hosts(ctl, argc, argv);
 	if (code != CTL_OK)
 		return code;
@@ -132,9 +130,12 @@ static enum ctl_exit run_add_host(struct ctl *ctl, int argc, char **argv)
 	const char *dropped = command_take_option(&argc, argv, "--replace");
 	struct first_config config = { 0 };
 	char path[PATH_MAX];
-	enum ctl_exit code = load_folder(ctl, argc, argv, dropped, &config, path);
-	const uint32_t kept_count = config.host_count;
+	enum ctl_exit code = command_end_options(ctl, &argc, argv);
+	uint32_t kept_count;
 
+	if (code == CTL_OK)
+		code = load_folder(ctl, argc, argv, dropped, &config, path);
+	kept_count = config.host_count;
 	if (code == CTL_OK)
 		code = first_options_add_host(ctl, &config, argv[2]);
 	if (code == CTL_OK && dropped && config.host_count == kept_count)
@@ -154,11 +155,13 @@ static enum ctl_exit run_add_host(struct ctl *ctl, int argc, char **argv)
 
 static enum ctl_exit run_remove_host(struct ctl *ctl, int argc, char **argv)
 {
+	enum ctl_exit code = command_end_options(ctl, &argc, argv);
 	const char *host = argv[argc - 1];
 	struct first_config config = { 0 };
 	char path[PATH_MAX];
-	enum ctl_exit code = load_folder(ctl, argc, argv, host, &config, path);
 
+	if (code == CTL_OK)
+		code = load_folder(ctl, argc, argv, host, &config, path);
 	if (code == CTL_OK)
 		code = first_options_shrink(ctl, &config);
 	if (code == CTL_OK)
@@ -198,13 +201,16 @@ static void print_first_steps(FILE *out)
 /* A renewal that names the wrong folder makes a new CA, so the first and the last lines say that. */
 static enum ctl_exit run_init(struct ctl *ctl, int argc, char **argv)
 {
-	enum ctl_exit code = check_folder_and_hosts(ctl, argc, argv);
-	const bool is_renewal = code == CTL_OK && secure_files_are_complete(argv[1]);
-	const bool is_new = code == CTL_OK && secure_files_need_authority(argv[1]);
+	enum ctl_exit code = command_end_options(ctl, &argc, argv);
+	bool is_renewal, is_new;
 
 	if (code == CTL_OK)
-		code = secure_files_init(ctl, argv[1], (const char *const *)argv + 2,
-					 (uint32_t)argc - 2);
+		code = check_folder_and_hosts(ctl, argc, argv);
+	if (code != CTL_OK)
+		return code;
+	is_renewal = secure_files_are_complete(argv[1]);
+	is_new = secure_files_need_authority(argv[1]);
+	code = secure_files_init(ctl, argv[1], (const char *const *)argv + 2, (uint32_t)argc - 2);
 	if (code != CTL_OK)
 		return code;
 	printable_line(ctl->out, "%s in %s. The nodes' new certificate lasts %d days.",
@@ -232,6 +238,8 @@ static enum ctl_exit run_client(struct ctl *ctl, int argc, char **argv)
 {
 	enum ctl_exit code;
 
+	if (command_end_options(ctl, &argc, argv) != CTL_OK)
+		return CTL_USAGE;
 	if (argc != 3)
 		return command_usage(ctl, "expected a directory and a name");
 	code = check_name(ctl, argv[2]);
@@ -283,13 +291,17 @@ static enum ctl_exit run_add(struct ctl *ctl, int argc, char **argv)
 {
 	const char *name = command_take_option(&argc, argv, "--alternative-name");
 	bool has_certificate = command_take_word(&argc, argv, "--certificate") || name;
-	bool has_all_keys = command_take_word(&argc, argv, "--all-keys") ||
-			    (argc > 3 && strcmp(argv[3], "admin") == 0);
+	bool has_all_keys = command_take_word(&argc, argv, "--all-keys");
 	struct secure_secret secret = { .proof = "certificate" };
-	enum ctl_exit code = check_user(ctl, argc, argv, has_all_keys);
-	const bool is_new_file = code == CTL_OK && access(argv[1], F_OK) != 0;
+	enum ctl_exit code;
+	bool is_new_file;
 	char *line;
 
+	if (command_end_options(ctl, &argc, argv) != CTL_OK)
+		return CTL_USAGE;
+	has_all_keys |= argc > 3 && strcmp(argv[3], "admin") == 0;
+	code = check_user(ctl, argc, argv, has_all_keys);
+	is_new_file = code == CTL_OK && access(argv[1], F_OK) != 0;
 	if (code == CTL_OK && name && (!name[0] || name[0] == '-' || strpbrk(name, " \t\r\n")))
 		code = command_usage(ctl, "--alternative-name takes a URI or a DNS name");
 	if (code == CTL_OK && !has_certificate)
@@ -318,6 +330,8 @@ static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 {
 	const bool keeps_newest = command_take_word(&argc, argv, "--old-secrets");
 
+	if (command_end_options(ctl, &argc, argv) != CTL_OK)
+		return CTL_USAGE;
 	if (argc != 3)
 		return command_usage(ctl, "expected a file and a name");
 	return keeps_newest ? secure_files_remove_old_secrets(ctl, argv[1], argv[2])

@@ -3,6 +3,7 @@
 #include "controlplane/ctl/commands/dispatch.h"
 
 #include <stdbool.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -143,6 +144,20 @@ static enum ctl_exit run_once(struct ctl *ctl, int argc, char **argv)
 	return code;
 }
 
+/* A command takes words out of its argv, so each run of a watch needs a copy. */
+static enum ctl_exit run_on_copy(struct ctl *ctl, int argc, char **argv)
+{
+	char **copy = calloc((size_t)argc + 1, sizeof(*copy));
+	enum ctl_exit code;
+
+	if (!copy)
+		return command_fail(ctl, CTL_ERROR, "out of memory");
+	memcpy(copy, argv, (size_t)argc * sizeof(*copy));
+	code = run_once(ctl, argc, copy);
+	free(copy);
+	return code;
+}
+
 /* Until the command fails or the user interrupts. */
 static enum ctl_exit run_watching(struct ctl *ctl, int argc, char **argv)
 {
@@ -152,7 +167,7 @@ static enum ctl_exit run_watching(struct ctl *ctl, int argc, char **argv)
 	for (;;) {
 		if (screen)
 			fputs("\033[H\033[2J", ctl->out);
-		code = run_once(ctl, argc, argv);
+		code = run_on_copy(ctl, argc, argv);
 		if (code != CTL_OK || fflush(ctl->out) != 0)
 			return code;
 		ctl->pause(ctl, ctl->watch_ms);

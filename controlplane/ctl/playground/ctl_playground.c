@@ -92,11 +92,13 @@ static enum ctl_exit send_request(struct ctl *ctl, const char *request,
 /* argv[0] is "add", "stop" or "kill". */
 static enum ctl_exit run_change(struct ctl *ctl, int argc, char **argv)
 {
+	enum ctl_exit code = command_end_options(ctl, &argc, argv);
 	const char *name = argc > 1 ? argv[1] : "";
 	bool is_name = strlen(name) == 1 && (uint32_t)(name[0] - 'a') < PLAYGROUND_NODE_COUNT_MAX;
 	char text[32], answer[CLIENT_PLAYGROUND_MESSAGE_SIZE];
-	enum ctl_exit code;
 
+	if (code != CTL_OK)
+		return code;
 	if (argc > 2 || !(is_name || (argc == 1 && strcmp(argv[0], "add") == 0)))
 		return command_usage(ctl, "expected the name of a node, a to %c",
 				     playground_node_name(PLAYGROUND_NODE_COUNT_MAX - 1));
@@ -127,7 +129,9 @@ static enum ctl_exit run_skew(struct ctl *ctl, int argc, char **argv)
 	struct ctl there = *ctl;
 	enum ctl_exit code;
 
-	if (argc > 2 || (argc == 2 && argv[1][0] == '-'))
+	if (command_end_options(ctl, &argc, argv) != CTL_OK)
+		return CTL_USAGE;
+	if (argc > 2)
 		return command_usage(ctl, "expected at most the name of a node");
 	code = aim_at_playground(&there, answer);
 	if (code == CTL_OK)

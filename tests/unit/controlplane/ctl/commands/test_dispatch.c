@@ -181,6 +181,48 @@ static void watching_goes_on_each_second_until_it_fails(void)
 	ctl_run_fini(&run);
 }
 
+static void watching_keeps_the_options_of_the_command(void)
+{
+	static const struct fake_step steps[] = {
+		{ "GET /v1/clients/all", NULL, 200, "{}", 0, 2 },
+		{ "GET /v1/clients/all", NULL, 500, "{\"error\": {\"message\": \"no\"}}", 0, 1 },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("clients", "--all", "--watch"));
+	CU_ASSERT_EQUAL(run.code, CTL_ERROR);
+	ctl_run_fini(&run);
+}
+
+static void two_dashes_end_the_options_and_are_no_argument(void)
+{
+	static const struct fake_step steps[] = {
+		{ "POST /v1/cluster/remove", "{\"node\": \"--is-off\"}", 200, "{}", 0, 1 },
+		{ 0 },
+	};
+	static const char *const lines[][6] = {
+		{ "user", "add", "--", "u", "read" },
+		{ "user", "add", "--all-key", "u", "read" },
+		{ "user", "remove", "--", "u" },
+		{ "secure", "client", "--", "u" },
+		{ "cluster", "join", "--" },
+		{ "cluster", "remove", "--" },
+		{ "migrate", "1", "--" },
+	};
+	struct ctl_run run;
+
+	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+		ctl_run_steps(&run, nothing, lines[i]);
+		CU_ASSERT_EQUAL(run.code, CTL_USAGE);
+		CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "\nusage: godwitctl "));
+		ctl_run_fini(&run);
+	}
+	ctl_run_steps(&run, steps, CTL_WORDS("cluster", "remove", "--", "--is-off"));
+	CU_ASSERT_EQUAL(run.code, CTL_OK);
+	ctl_run_fini(&run);
+}
+
 static void what_changes_things_is_not_repeated(void)
 {
 	static const char *const lines[][6] = {
@@ -385,6 +427,8 @@ int main(void)
 		UNIT_TEST(version_is_that_of_the_build),
 		UNIT_TEST(help_is_also_an_option_of_a_command),
 		UNIT_TEST(watching_goes_on_each_second_until_it_fails),
+		UNIT_TEST(watching_keeps_the_options_of_the_command),
+		UNIT_TEST(two_dashes_end_the_options_and_are_no_argument),
 		UNIT_TEST(what_changes_things_is_not_repeated),
 		UNIT_TEST(node_commands_refuse_words_they_do_not_know),
 		UNIT_TEST(counters_are_printed_as_told),
