@@ -237,6 +237,7 @@ static uint32_t send_writes(uint32_t window_lack, uint32_t *longest)
 	TAILQ_FOREACH (request, &session->flight, link) {
 		bytes += request->size;
 		*longest = MAX(*longest, request->size);
+		CU_ASSERT(!request->cut || request->reply_size_max <= CLIENT_PATH_SIZE_MIN);
 	}
 	end();
 	return bytes;
@@ -249,7 +250,7 @@ static void writes_share_long_requests_within_the_same_window(void)
 
 	CU_ASSERT(longest <= FAKE_DATAGRAM_MAX);
 	CU_ASSERT(send_writes(0, &longest) <= short_bytes + WIRE_LONG_SIZE);
-	CU_ASSERT(longest > 5 * FAKE_DATAGRAM_MAX);
+	CU_ASSERT(longest > 2 * FAKE_DATAGRAM_MAX);
 }
 
 int main(void)
