@@ -300,7 +300,9 @@ test_listings_come_from_the_owners_unless_they_cannot_be_reached() {
 	before=$(count_connections hub a)
 	expect_listings 3000
 	[ $(($(count_connections hub a) - before)) -lt 100 ] || fail "the listings have opened a connection for each page"
-	[ "$(count_gets)" -lt 1000 ] || fail "the export has read $(count_gets) items one by one"
+	item b export kept: >"$WORK/export" 2>"$WORK/output"
+	item c export kept: >"$WORK/export" 2>"$WORK/output"
+	[ "$(count_gets)" -lt 300 ] || fail "the export has read $(count_gets) items one by one"
 	in_net b nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }; add rule inet wall in iif data tcp dport 7781 drop'
 	in_net c nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }; add rule inet wall in iif data tcp dport 7781 reject'
 	expect_listings 3000

@@ -222,6 +222,19 @@ static void search_owners_if_relayed(struct key_listing *listing)
 	listing->owners = listing->search ? &listing->search->pages : NULL;
 }
 
+/* A relayed page has no values, and may cover many partitions. So it is asked for again as soon as the
+ * owners are known.
+ */
+static enum ctl_exit get_page_with_values(struct key_listing *listing)
+{
+	search_owners_if_relayed(listing);
+	if (!listing->search)
+		return CTL_OK;
+	json_decref(listing->page);
+	listing->page = nullptr;
+	return get_page(listing);
+}
+
 static enum ctl_exit wait_if_asked(struct key_listing *listing)
 {
 	uint32_t wait_ms =
@@ -254,6 +267,8 @@ bool key_listing_next(struct key_listing *listing, enum ctl_exit *code)
 	listing->partition = (uint32_t)strtoul(listing->after, NULL, 10);
 	listing->has_restarted = false;
 	*code = get_page(listing);
+	if (*code == CTL_OK && listing->form == KEY_LISTING_VALUES && !listing->has_searched)
+		*code = get_page_with_values(listing);
 	if (*code != CTL_OK)
 		return false;
 	listing->has_begun = true;
