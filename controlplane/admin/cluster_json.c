@@ -12,6 +12,7 @@
 #include "controlplane/health/cluster_check.h"
 #include "controlplane/health/margin.h"
 #include "controlplane/health/sickness.h"
+#include "controlplane/health/work_watch.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/join/leaving.h"
 #include "controlplane/placement/contract.h"
@@ -131,6 +132,16 @@ static json_t *gossip_json(const struct cluster *cluster)
 			 "refused_cluster", (json_int_t)gossip->refused_cluster);
 }
 
+static json_t *problem_json(const struct cluster_problem *problem)
+{
+	const char *weight =
+		problem->weight == FINDING_ADVICE ? nullptr : finding_weight_name(problem->weight);
+
+	return json_pack("{ss ss* ss ss* so*}", "kind", problem->kind, "weight", weight, "text",
+			 problem->text, "cause", problem->cause, "notice",
+			 problem->is_notice ? json_true() : nullptr);
+}
+
 /* Returns NULL without memory, because a shorter list could say that all is well. */
 static json_t *problems_json(const struct cluster *cluster,
 			     uint32_t (*find)(const struct cluster *, struct cluster_problem *))
@@ -140,10 +151,7 @@ static json_t *problems_json(const struct cluster *cluster,
 	uint32_t count = problems ? find(cluster, problems) : 0;
 
 	for (uint32_t i = 0; array && i < count; i++)
-		json_array_append_new(array, json_pack("{ss ss ss* so*}", "kind", problems[i].kind,
-						       "text", problems[i].text, "cause",
-						       problems[i].cause, "notice",
-						       problems[i].is_notice ? json_true() : NULL));
+		json_array_append_new(array, problem_json(&problems[i]));
 	if (!problems || json_array_size(array) != count) {
 		json_decref(array);
 		array = NULL;
@@ -236,15 +244,30 @@ json_t *cluster_room_json(const struct cluster *cluster, bool is_rebalanced)
 			 "no_room_without", needed ? needed->name : NULL);
 }
 
+static json_t *progress_json(const struct cluster *cluster)
+{
+	struct work_progress progress;
+
+	if (!work_watch_progress(cluster, &progress))
+		return json_null();
+	return json_pack("{ss so sI sI sI so si}", "kind", progress.kind, "node",
+			 name_json(cluster, progress.node), "bytes", (json_int_t)progress.bytes,
+			 "bytes_expected", (json_int_t)progress.bytes_expected, "bytes_per_s",
+			 (json_int_t)progress.bytes_per_s, "eta_ms",
+			 progress.eta_ms ? json_integer((json_int_t)progress.eta_ms) : json_null(),
+			 "partitions_left", (int)progress.partitions_left);
+}
+
 json_t *cluster_json(struct cluster *cluster)
 {
-	return json_pack("{so so so so so so so si so so so}", "cluster", head_json(cluster),
+	work_watch_look(cluster);
+	return json_pack("{so so so so so so so si so so so so}", "cluster", head_json(cluster),
 			 "node", self_json(cluster), "bus", bus_json(cluster), "gossip",
 			 gossip_json(cluster), "problems", problems_json(cluster, cluster_check),
 			 "advice", problems_json(cluster, cluster_advise), "loss",
 			 loss_json(cluster), "claims_pending", (int)recovery_claims_pending(cluster),
 			 "survives", margin_json(cluster), "table", table_json(cluster), "room",
-			 cluster_room_json(cluster, false));
+			 cluster_room_json(cluster, false), "progress", progress_json(cluster));
 }
 
 /* Moves, and new backups: their owner sends them, and any other node takes them. */
@@ -347,6 +370,8 @@ static const char *state_of(const struct cluster *cluster, uint32_t partition,
 {
 	enum cluster_service service = cluster_service_of(cluster, partition);
 
+	if (service == CLUSTER_HANDING_OVER)
+		return "migrating";
 	if (service != CLUSTER_SERVED)
 		return service == CLUSTER_OWNER_LOST ? "lost" : "fenced";
 	return node_is_migrating(&owner->node, partition) ? "migrating" : "owned";

@@ -108,7 +108,7 @@ static void look_at_partitions(const struct cluster *cluster, struct probe_facts
 	const struct node *backups[BACKUP_COUNT_MAX];
 
 	for (uint32_t p = 0; p < owners->partition_count; p++) {
-		if (cluster_service_of(cluster, p) == CLUSTER_SERVED) {
+		if (cluster_service_answers(cluster_service_of(cluster, p))) {
 			uint32_t count = cluster_find_backups(cluster, p, backups);
 
 			facts->lacking_copies += count < due ? due - count : 0;

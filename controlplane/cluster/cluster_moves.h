@@ -51,6 +51,12 @@ bool cluster_is_shunned(const struct cluster *cluster, const struct member *memb
 /* Whether the partition's owner is known to be dead, and nobody is about to take its data over. */
 bool cluster_is_lost(const struct cluster *cluster, uint32_t partition);
 
+/* The replica manager notes here whether the partition is in a hand-over. Its requests wait for
+ * CLUSTER_HAND_OVER_MS at most, and so long it is reported as served.
+ */
+void cluster_note_hand_over(struct cluster *cluster, uint32_t partition, bool is_under_way);
+#define CLUSTER_HAND_OVER_MS 1000u
+
 /* Whether this node is a cache that must discard all its items, because most voters have lost their
  * state and have begun a new era. The node serves nothing until the replica manager has given up
  * the items and has called cluster_note_stale_dropped().

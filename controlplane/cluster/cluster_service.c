@@ -21,6 +21,16 @@ static bool is_lost(const struct cluster *cluster, const struct member *owner)
 	       (member_is_suspected(owner) && !cluster_sees_majority(cluster));
 }
 
+static enum cluster_service find_own_service(const struct cluster *cluster, uint32_t partition)
+{
+	if (!cluster_is_serving(cluster))
+		return CLUSTER_OWNER_FENCED;
+	if (cluster_may_serve(cluster, partition))
+		return CLUSTER_SERVED;
+	return cluster_now(cluster) < cluster->hand_over_ends_ms[partition] ? CLUSTER_HANDING_OVER
+									    : CLUSTER_OWNER_FENCED;
+}
+
 enum cluster_service cluster_service_of(const struct cluster *cluster, uint32_t partition)
 {
 	const struct gossip *gossip = cluster_gossip(cluster);
@@ -31,10 +41,9 @@ enum cluster_service cluster_service_of(const struct cluster *cluster, uint32_t 
 	if (!owner || is_lost(cluster, owner))
 		return CLUSTER_OWNER_LOST;
 	if (owner->node.id == gossip_self(gossip)->id)
-		serves = cluster_is_serving(cluster) && cluster_may_serve(cluster, partition);
-	else
-		serves = !(owner->node.health.troubles & NODE_TROUBLE_FENCED) &&
-			 !member_has_lost_lease(cluster, owner);
+		return find_own_service(cluster, partition);
+	serves = !(owner->node.health.troubles & NODE_TROUBLE_FENCED) &&
+		 !member_has_lost_lease(cluster, owner);
 	return serves ? CLUSTER_SERVED : CLUSTER_OWNER_FENCED;
 }
 
@@ -112,6 +121,13 @@ bool cluster_may_serve(const struct cluster *cluster, uint32_t partition)
 	return partition_set_has(&cluster->held, partition) &&
 	       !cluster_is_voted_out(cluster, partition) &&
 	       !partition_set_has(&cluster->unreported, partition);
+}
+
+void cluster_note_hand_over(struct cluster *cluster, uint32_t partition, bool is_under_way)
+{
+	uint64_t *ends_ms = &cluster->hand_over_ends_ms[partition];
+
+	*ends_ms = is_under_way ? *ends_ms ?: cluster_now(cluster) + CLUSTER_HAND_OVER_MS : 0;
 }
 
 void cluster_withhold(struct cluster *cluster, uint32_t partition)

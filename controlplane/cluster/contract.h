@@ -308,11 +308,19 @@ bool cluster_majority_misses(const struct cluster *cluster, const struct member 
 
 enum cluster_service {
 	CLUSTER_SERVED,
+	/* This node is the owner, and the partition is in a hand-over that has time left. Requests wait for its end. */
+	CLUSTER_HANDING_OVER,
 	/* The owner runs, but does not serve the partition. News of another node's fence is about a second old. */
 	CLUSTER_OWNER_FENCED,
 	/* The owner is dead or has left, its process has ended, or it does not answer while this node reaches no majority. */
 	CLUSTER_OWNER_LOST,
 };
+
+/* Whether clients get their answers. */
+static inline bool cluster_service_answers(enum cluster_service service)
+{
+	return service == CLUSTER_SERVED || service == CLUSTER_HANDING_OVER;
+}
 
 /* Returns whether the partition is served, or why it is not. The answer rests on gossip and may be
  * outdated, so it is for reports only: no decision about ownership may depend on it.

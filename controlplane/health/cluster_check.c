@@ -9,6 +9,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/cluster/resize.h"
 #include "controlplane/health/findings.h"
+#include "controlplane/health/work_watch.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/recovery/contract.h"
 #include "controlplane/table/cluster_table.h"
@@ -338,7 +339,7 @@ static void check_partitions(struct findings *f)
 	uint32_t unserved = 0, first = 0;
 
 	for (uint32_t p = 0; p < owners->partition_count; p++) {
-		if (cluster_service_of(f->cluster, p) == CLUSTER_SERVED)
+		if (cluster_service_answers(cluster_service_of(f->cluster, p)))
 			continue;
 		if (unserved++ == 0)
 			first = p;
@@ -466,7 +467,22 @@ uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *pr
 	for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++)
 		checks[i](&findings);
 	causes_assign(problems, findings.count);
+	work_watch_weigh(cluster, problems, findings.count);
 	return findings.count;
+}
+
+/* Only the checks that can find work are run, because some of the others make whole plans. */
+void cluster_check_follow_work(struct cluster *cluster)
+{
+	struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];
+	struct findings findings = { cluster, problems, 0 };
+
+	cluster_check_voters(&findings);
+	cluster_check_troubles(&findings);
+	cluster_check_shares(&findings);
+	cluster_check_copies(&findings);
+	cluster_check_snapshots(&findings);
+	work_watch_note_findings(cluster, problems, findings.count);
 }
 
 uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *problems)

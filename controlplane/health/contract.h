@@ -20,5 +20,6 @@
 #include "controlplane/health/queue_watch.h"
 #include "controlplane/health/refusal_watch.h"
 #include "controlplane/health/sickness.h"
+#include "controlplane/health/work_watch.h"
 
 #endif

@@ -6,7 +6,9 @@
 
 static const struct finding_kind {
 	const char *name;
-	/* A problem fails the check, a notice fails only a strict one, and advice fails none. */
+	/* A problem fails the check, a notice fails only a strict one, and advice fails none.
+	 * Work is labelled "wait" while it goes well, and fails the check as its second weight does.
+	 */
 	const char *weight;
 	const char *meaning;
 	const char *remedy;
@@ -44,9 +46,9 @@ static const struct finding_kind {
 	  "This node refuses all writes, because the cluster keeps fewer copies than "
 	  "`cluster.copies_min`.",
 	  "Run `godwitctl cluster copies N`." },
-	{ "copies_in_one_zone", "problem", "Some partitions have all their copies in one zone.",
+	{ "copies_in_one_zone", "wait, problem", "Some partitions have all their copies in one zone.",
 	  "Wait for the replicas to move. If they do not, the owner's log says why." },
-	{ "copies_missing", "problem", "Partitions have fewer copies than they should.",
+	{ "copies_missing", "wait, problem", "Partitions have fewer copies than they should.",
 	  "Stop no node. If the copies are not made, start or add a node, or delete items." },
 	{ "copies_no_room", "notice", "The other nodes have no room to replace a member's copies.",
 	  "Add a node, or delete items." },
@@ -119,7 +121,7 @@ static const struct finding_kind {
 	  "This node has a short `cluster.failover_ms`, and has lost its lease three times with"
 	  " less than a minute between.",
 	  "Raise the option on all members, or relieve their CPUs and network." },
-	{ "leaving", "notice", "A member that stops or leaves is still handing its copies over.",
+	{ "leaving", "wait, notice", "A member that stops or leaves is still handing its copies over.",
 	  "Stop no other node until it has ended." },
 	{ "limit_reached", "advice", "A pool or a queue of a member was full lately.",
 	  "Follow the text, which names the limit and its counter." },
@@ -131,7 +133,7 @@ static const struct finding_kind {
 	  "Claim on one side only. A restart of this node ends the report." },
 	{ "member_dead", "problem", "A member is dead.",
 	  "Start it again. If it is off for good, run the command in the text." },
-	{ "member_fenced", "problem", "A member runs, but does not serve yet.",
+	{ "member_fenced", "wait, problem", "A member runs, but does not serve yet.",
 	  "Wait a few seconds, and then run the check at that member." },
 	{ "member_sick", "problem", "A member's network loses frames or stalls copies.",
 	  "Repair the likely cause that the text names. It needs no restart." },
@@ -157,7 +159,7 @@ static const struct finding_kind {
 	{ "no_majority", "problem",
 	  "This node reaches no quorum, which is a majority of the voters.",
 	  "Repair the network, or start the dead members again." },
-	{ "no_share", "problem", "A member has no partitions yet.",
+	{ "no_share", "wait, problem", "A member has no partitions yet.",
 	  "Wait. If nothing moves for a minute, run `godwitctl rebalance`." },
 	{ "nobody_takes", "problem", "A member is leaving, but nobody can take its partitions.",
 	  "Add a node, or run `godwitctl cluster leave --cancel` at that member." },
@@ -182,7 +184,9 @@ static const struct finding_kind {
 	  "A command has limited a member's copies, and its options do not have that limit.",
 	  "Give `godwitctl migrations total-rate` or `rate` the option's value at that member, "
 	  "usually `none`." },
-	{ "rebalancing", "problem", "Partitions are moving, or wait for their turn.",
+	{ "rebalancing", "wait, problem", 
+	  "Partitions are moving, or wait for their turn. The last replicas of a join fail only "
+	  "the strict check.",
 	  "Stop no node until `godwitctl migrations` shows none." },
 	{ "requests_failing", "problem",
 	  "Many requests fail, time out or have to be repeated, at a node or between two. "
@@ -220,7 +224,7 @@ static const struct finding_kind {
 	  "The cluster starts from old snapshots without a table, and serves nothing yet.",
 	  "Start all members. If one is off for good, `godwitctl cluster remove NODE --is-off` "
 	  "gives it and its data up." },
-	{ "unsaved", "notice",
+	{ "unsaved", "wait, notice",
 	  "Partitions or replicas have come to a member, and its snapshot does not have them yet.",
 	  "Wait. The member saves by itself, or at once with `godwitctl snapshot save`." },
 	{ "unsealed", "advice",
@@ -242,7 +246,7 @@ static const struct finding_kind {
 	  "answer.",
 	  "Start them again. For each that is off for good, `godwitctl cluster remove NODE "
 	  "--is-off` gives it and its data up." },
-	{ "voters_changing", "problem", "The cluster is admitting a node, or choosing its voters.",
+	{ "voters_changing", "wait, problem", "The cluster is admitting a node, or choosing its voters.",
 	  "Wait a few seconds before you stop a node." },
 	{ "votes_unsaved", "problem",
 	  "A member could not write its votes to the disk. While the disks of most voters hang, "

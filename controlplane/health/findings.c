@@ -26,6 +26,16 @@ static uint32_t count_kind(const struct findings *findings, const char *kind)
 	return count;
 }
 
+const struct cluster_problem *cluster_problem_find(const struct cluster_problem *problems,
+						   uint32_t count, const char *kind)
+{
+	for (uint32_t i = 0; i < count; i++) {
+		if (strcmp(problems[i].kind, kind) == 0)
+			return &problems[i];
+	}
+	return nullptr;
+}
+
 /* Drops the last finding of the most frequent kind, so that many findings of one kind cannot hide another kind. The previous
  * finding of that kind gets a remark that more were left out.
  */
@@ -65,6 +75,7 @@ __attribute__((format(printf, 4, 0))) static void add_finding(struct findings *f
 	problem->kind = kind;
 	problem->cause = NULL;
 	problem->is_notice = is_notice;
+	problem->weight = FINDING_ADVICE;
 	vsnprintf(problem->text, sizeof(problem->text), format, arguments);
 	if (strstr(problem->text, "--is-off"))
 		snprintf(problem->text + strlen(problem->text),

@@ -425,6 +425,19 @@ static void look_at_handover(const struct health_source *source, struct node_hea
 		health->handover_ms = handover_ms;
 }
 
+/* Adds what the members need for the progress of their work: see work_watch.h. Each change is
+ * gossiped to all of them, so a size is repeated while the true one is close to it.
+ */
+static void look_at_copies(const struct health_source *source, struct node_health *health)
+{
+	const struct handover_load held = migrator_held(source->migrator);
+	const uint32_t told = cluster_self(source->cluster)->health.copy_kib;
+	const uint32_t kib = (uint32_t)((held.bytes / RTE_MAX(held.partitions, 1u) + 512) >> 10);
+
+	health->copy_kib = RTE_MAX(kib, told) - RTE_MIN(kib, told) > 1 + told / 32 ? kib : told;
+	health->arriving_permille = migrator_arriving_permille(source->migrator);
+}
+
 void health_watch_look(struct health_watch *watch, const struct health_source *source)
 {
 	struct node_health health = { .traits = source->traits };
@@ -440,6 +453,7 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 			   source->refused_clients, &health);
 	look_at_cluster(source, &health);
 	look_at_handover(source, &health);
+	look_at_copies(source, &health);
 	placement_collect_lack(source->cluster, &health);
 	if (source->lacks_room_for_moves)
 		health.troubles |= NODE_TROUBLE_MOVES_NO_MEMORY;

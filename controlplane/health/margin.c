@@ -19,7 +19,7 @@ static const char *describe_outage(const struct cluster *cluster)
 	if (cluster_phase(cluster) < CLUSTER_MEMBER)
 		return "this node is in no cluster yet";
 	for (uint32_t p = 0; p < count; p++)
-		served += cluster_service_of(cluster, p) == CLUSTER_SERVED;
+		served += cluster_service_answers(cluster_service_of(cluster, p));
 	if (served == 0)
 		return "no partition is served at present";
 	if (served < count)

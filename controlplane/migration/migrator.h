@@ -77,6 +77,12 @@ bool migrator_has_move_in_doubt(const struct migrator *migrator);
 /* Whether a claim would take a copy whose source may have acknowledged later writes. */
 bool migrator_has_unfenced_copy(const struct migrator *migrator, uint32_t partition);
 
+/* Returns what this node has in the copies that the table names. */
+struct handover_load migrator_held(const struct migrator *migrator);
+
+/* Adds up how far the copies are that this node is receiving, in thousandths of a copy. */
+uint32_t migrator_arriving_permille(const struct migrator *migrator);
+
 /* About how long this node would need to hand over its partitions and replicas; 0: it holds none. */
 uint64_t migrator_handover_ms(const struct migrator *migrator, enum handover_guess guess);
 

@@ -137,7 +137,7 @@ static void measure_speed(struct migrator *migrator)
 				    !copy_budget_is_serving(&migrator->budget));
 }
 
-uint64_t migrator_handover_ms(const struct migrator *migrator, enum handover_guess guess)
+struct handover_load migrator_held(const struct migrator *migrator)
 {
 	const struct migrator_options *options = &migrator->options;
 	struct handover_load held = { 0 };
@@ -152,6 +152,14 @@ uint64_t migrator_handover_ms(const struct migrator *migrator, enum handover_gue
 		held.items += stats.items + stats.parts;
 		held.partitions++;
 	}
+	return held;
+}
+
+uint64_t migrator_handover_ms(const struct migrator *migrator, enum handover_guess guess)
+{
+	const struct migrator_options *options = &migrator->options;
+	const struct handover_load held = migrator_held(migrator);
+
 	if (held.items == 0)
 		return 0;
 	return handover_time_ms(

@@ -55,6 +55,21 @@ uint32_t migrator_list(const struct migrator *migrator, struct migration_view *v
 	return count;
 }
 
+uint32_t migrator_arriving_permille(const struct migrator *migrator)
+{
+	struct migration_view views[2 * MIGRATION_JOBS_MAX];
+	const uint32_t count = migrator_list(migrator, views, RTE_DIM(views));
+	uint64_t sum = 0;
+
+	for (const struct migration_view *view = views; view < views + count; view++) {
+		if (!view->is_source && view->bytes_expected > 0 &&
+		    cluster_own_entry(migrator->options.cluster, view->partition)->epoch == 0)
+			sum += 1000 * RTE_MIN(view->bytes, view->bytes_expected) /
+			       view->bytes_expected;
+	}
+	return (uint32_t)sum;
+}
+
 uint32_t migrator_past(const struct migrator *migrator, struct migration_past *past,
 		       uint32_t past_max)
 {

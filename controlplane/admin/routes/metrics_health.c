@@ -3,6 +3,7 @@
 #include "controlplane/admin/routes/metrics_health.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/contract.h"
@@ -18,13 +19,29 @@ static void write_one(struct metrics_text *text, const char *name, const char *t
 	metrics_print(text, "%s %.15g\n", name, value);
 }
 
-static bool is_first_of_kind(const struct cluster_problem *problems, uint32_t index)
+/* Writes one series of each metric for each kind. */
+static void write_findings(const struct cluster_problem *problems, uint32_t count,
+			   struct metrics_text *text)
 {
-	for (uint32_t i = 0; i < index; i++) {
-		if (strcmp(problems[i].kind, problems[index].kind) == 0)
-			return false;
+	metrics_begin(text, "godwit_problem", "gauge", "1 for each kind of these findings.");
+	for (uint32_t i = 0; i < count; i++) {
+		if (!cluster_problem_find(problems, i, problems[i].kind))
+			metrics_print(text, "godwit_problem{kind=\"%s\"} 1\n", problems[i].kind);
 	}
-	return true;
+	metrics_begin(text, "godwit_finding", "gauge",
+		      "1 for each such kind, with its weight: problem, notice, wait or advice.");
+	for (uint32_t i = 0; i < count; i++) {
+		enum finding_weight gravest = problems[i].weight;
+
+		if (cluster_problem_find(problems, i, problems[i].kind))
+			continue;
+		for (uint32_t k = i + 1; k < count; k++) {
+			if (strcmp(problems[k].kind, problems[i].kind) == 0)
+				gravest = MIN(gravest, problems[k].weight);
+		}
+		metrics_print(text, "godwit_finding{kind=\"%s\",weight=\"%s\"} 1\n",
+			      problems[i].kind, finding_weight_name(gravest));
+	}
 }
 
 static bool is_any_flapping(const struct cluster *cluster)
@@ -61,14 +78,10 @@ static void write_cluster(const struct cluster *cluster, struct metrics_text *te
 		  "Findings of godwitctl cluster check at this node.");
 	/* A flapping member fails no check, but somebody should be alerted when it lasts. */
 	if (count < CLUSTER_PROBLEM_COUNT_MAX && is_any_flapping(cluster))
-		problems[count++].kind = "flapping";
+		problems[count++] =
+			(struct cluster_problem){ .kind = "flapping", .weight = FINDING_ADVICE };
 	if (count > 0)
-		metrics_begin(text, "godwit_problem", "gauge",
-			      "1 for each kind of these findings.");
-	for (uint32_t i = 0; i < count; i++) {
-		if (is_first_of_kind(problems, i))
-			metrics_print(text, "godwit_problem{kind=\"%s\"} 1\n", problems[i].kind);
-	}
+		write_findings(problems, count, text);
 }
 
 static void write_sick_members(const struct cluster *cluster, struct metrics_text *text)

@@ -35,8 +35,6 @@
  * Their scans and commits would delay the failover, for which clients wait.
  */
 #define FAILOVER_FIRST_MS_MAX 600u
-/* Requests wait for a hand-over for so long at most; then they are refused. */
-#define PARKING_MS 1000u
 
 #define TO(role) STATE_MACHINE_TO(MANAGER_##role)
 
@@ -196,7 +194,7 @@ static void end_parking(struct replica_manager *manager, struct replica *replica
 	const struct sent_copy *copy = sending_find_new(replica);
 	bool may_win = replica_is(replica, MANAGER_CLAIMING) &&
 		       !replica_proposal_is(replica, PROPOSAL_LOST);
-	bool has_time = manager->now_ms < replica->since_ms + PARKING_MS;
+	bool has_time = manager->now_ms < replica->since_ms + CLUSTER_HAND_OVER_MS;
 	bool goes_on = replica_is(replica, MANAGER_OWNING)
 			       ? replica->has_command || (copy && copy->is_cold) ||
 					 (swap_is_under_way(manager, replica) && has_time)
@@ -219,14 +217,22 @@ static uint32_t count_backups(const struct replica *replica)
 	return count;
 }
 
-static bool is_handing_over(const struct replica_manager *manager, const struct replica *replica)
+/* Whether requests for the partition wait for a hand-over, here or at its other end. */
+static bool is_in_hand_over(const struct replica *replica)
 {
 	if (replica_is(replica, MANAGER_OWNING))
-		return replica->is_parking && manager->now_ms < replica->command_ms + HAND_OVER_MS;
+		return replica->is_parking;
 	if (replica_is(replica, MANAGER_IDLE) || replica->machine.state >= MANAGER_DROPPING)
 		return false;
-	return (replica->is_parking || hand_over_is_released(replica)) &&
-	       manager->now_ms < RTE_MAX(replica->since_ms, replica->command_ms) + HAND_OVER_MS;
+	return replica->is_parking || hand_over_is_released(replica);
+}
+
+static bool is_handing_over(const struct replica_manager *manager, const struct replica *replica)
+{
+	const uint64_t since_ms = replica_is(replica, MANAGER_OWNING) ? 0 : replica->since_ms;
+
+	return is_in_hand_over(replica) &&
+	       manager->now_ms < RTE_MAX(since_ms, replica->command_ms) + HAND_OVER_MS;
 }
 
 /* Batches of other partitions that are under way would keep the target from a hand-over. */
@@ -278,6 +284,8 @@ static void run_one(struct replica_manager *manager, struct replica *replica)
 	move_advance(manager, replica);
 	spare_offer(manager, replica);
 	spare_room_count(manager, replica);
+	cluster_note_hand_over(manager->options.cluster, replica->partition,
+			       is_in_hand_over(replica));
 	plan_run(manager, replica);
 }
 

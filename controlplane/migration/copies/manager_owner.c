@@ -166,6 +166,7 @@ bool owner_park(struct replica_manager *manager, struct replica *replica,
 	if (dataplane_set_access(manager->options.dataplane, replica->partition, access) != 0)
 		return false;
 	replica->is_parking = true;
+	cluster_note_hand_over(manager->options.cluster, replica->partition, true);
 	return true;
 }
 

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Follows the ordinary work of a cluster: how far its join, leave or repair is, and whether it has
+ * stalled.
+ *
+ * Each member counts for itself, from the table that all share. A copy is due if a goal names a
+ * node that lacks it, or if the partition has too few. It is done when the table names that node.
+ * The members' records add the mean size of a copy, and how far the unfinished ones are. So the
+ * bytes are an estimate, and a member that starts in the middle of the work counts from there.
+ *
+ * Thread safety: none; the control thread owns the watch.
+ */
+#ifndef CONTROLPLANE_HEALTH_WORK_WATCH_H
+#define CONTROLPLANE_HEALTH_WORK_WATCH_H
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/health/cluster_check.h"
+
+/* Work that has not advanced for so long is trouble. */
+constexpr uint64_t WORK_STALL_MS = 60000;
+/* The daemon calls work_watch_look() at this interval. */
+constexpr uint32_t WORK_WATCH_INTERVAL_MS = 200;
+
+struct work_progress {
+	/* This is "join", "leave", "repair" or "rebalance". */
+	const char *kind;
+	/* This member joins or leaves, or its copies are replaced. It is 0 if there is none. */
+	uint64_t node;
+	uint64_t bytes;
+	uint64_t bytes_expected;
+	uint64_t bytes_per_s;
+	/* This is 0 if nothing has advanced lately. */
+	uint64_t eta_ms;
+	uint32_t partitions_left;
+};
+
+/* Returns nullptr without memory. free() ends the watch, which cluster_work_watch() finds. */
+struct work_watch *work_watch_create();
+
+/* Counts what has been done since the last look. It may be called at any time. */
+void work_watch_look(struct cluster *cluster);
+
+/* Returns false if the last look has found no copy and no move to be due. */
+bool work_watch_progress(const struct cluster *cluster, struct work_progress *progress);
+
+/* Sets the weight of each finding. Their causes must have been assigned. */
+void work_watch_weigh(const struct cluster *cluster, struct cluster_problem *problems,
+		      uint32_t count);
+
+/* Notes since when each kind of work has been among the findings. */
+void work_watch_note_findings(struct cluster *cluster, const struct cluster_problem *problems,
+			      uint32_t count);
+
+#endif
