@@ -234,6 +234,9 @@ static void on_tls_progress(const SSL *ssl, int where, int alert)
 	else if (where == SSL_CB_CONNECT_EXIT && ERR_peek_error() != 0 &&
 		 !ERR_SYSTEM_ERROR(ERR_peek_error()))
 		exchange->tls_failure = ERR_reason_error_string(ERR_peek_error());
+	exchange->is_tls_cut_short =
+		verdict == X509_V_OK &&
+		ERR_GET_REASON(ERR_peek_error()) == SSL_R_UNEXPECTED_EOF_WHILE_READING;
 }
 
 static enum ctl_exit prepare_tls(struct ctl *ctl)

@@ -36,6 +36,8 @@ struct admin_exchange {
 	/* These two say why no answer has come. The text is a constant, or nullptr. */
 	enum evhttp_request_error failure;
 	const char *tls_failure;
+	/* The handshake has failed only because the node has closed the connection. */
+	bool is_tls_cut_short;
 };
 
 /* Returns nullptr without memory. It opens nothing yet. */

@@ -6,18 +6,15 @@
 #include <time.h>
 
 #include "controlplane/ctl/admin_client.h"
+#include "controlplane/ctl/commands/ctl_check.h"
 #include "controlplane/ctl/setup/cluster_key.h"
 #include "controlplane/ctl/views/cluster_view.h"
 #include "controlplane/ctl/command.h"
 #include "controlplane/ctl/text/json_path.h"
-#include "controlplane/ctl/views/request_view.h"
 #include "controlplane/util/deadline.h"
-#include "controlplane/util/secret_file.h"
-#include "controlplane/util/tls_context.h"
 
 #define POLL_MS 200
 #define JOIN_MS_MAX 30000
-#define NEWS_MS_MAX 3000 /* for news to reach other members */
 /* A busy node may miss a question about its leave, but not so many in a row. */
 #define LEAVE_TRIES 3
 /* A node that does not hold its reply is asked so often that its last phase is seen. */
@@ -44,212 +41,8 @@ static enum ctl_exit run_status(struct ctl *ctl, int argc, char **argv)
 	} else {
 		cluster_view_status(cluster, ctl->out);
 		cluster_view_problems(cluster, ctl->out);
+		cluster_view_progress(cluster, ctl->out);
 	}
-	json_decref(cluster);
-	return code;
-}
-
-/* Removes the findings of one kind from a list. */
-static void drop_problems(json_t *problems, const char *kind)
-{
-	for (size_t i = json_array_size(problems); i-- > 0;) {
-		if (strcmp(json_text_at(json_array_get(problems, i), "kind"), kind) == 0)
-			json_array_remove(problems, i);
-	}
-}
-
-/* Gets /v1/cluster, and again for a short time while it 'is_unsettled'. */
-static enum ctl_exit get_settled(struct ctl *ctl, bool (*is_unsettled)(const json_t *cluster),
-				 json_t **cluster)
-{
-	for (uint64_t waited_ms = 0;;) {
-		enum ctl_exit code = admin_get(ctl, "/v1/cluster", cluster);
-
-		if (code != CTL_OK || waited_ms >= NEWS_MS_MAX || !is_unsettled(*cluster))
-			return code;
-		json_decref(*cluster);
-		command_pause_between_looks(ctl, &waited_ms, POLL_MS);
-	}
-}
-
-/* The problems that are no notices, of one kind or (NULL) of all. */
-static size_t count_faults(const json_t *cluster, const char *kind)
-{
-	const json_t *problem;
-	size_t i, count = 0;
-
-	json_array_foreach(json_object_get(cluster, "problems"), i, problem)
-	{
-		count += !json_is_true(json_object_get(problem, "notice")) &&
-			 (!kind || strcmp(json_text_at(problem, "kind"), kind) == 0);
-	}
-	return count;
-}
-
-/* A member that has just joined may serve already: the news of that comes a moment later. */
-static bool awaits_only_members(const json_t *cluster)
-{
-	size_t fenced = count_faults(cluster, "member_fenced");
-
-	return fenced > 0 &&
-	       count_faults(cluster, NULL) == fenced + count_faults(cluster, "unserved");
-}
-
-static void advise(json_t *advice, const json_t *node, const char *kind, const char *text)
-{
-	json_array_append_new(advice,
-			      json_pack("{ss so*}", "kind", kind, "text",
-					json_sprintf("%s: %s", json_text_at(node, "name"), text)));
-}
-
-/* Only a client knows which CAs it trusts, so nodes cannot judge this. If no certificate is trusted,
- * this program just lacks the CA, as it may when it speaks plain HTTP.
- */
-static void check_authorities(const struct ctl *ctl, const json_t *nodes, json_t *problems)
-{
-	const struct tls_files files = { .authorities = { ctl->ca_file, "--ca-file" } };
-	json_t *found = json_array(), *node;
-	SSL_CTX *context = NULL;
-	bool trusts_any = false;
-	char error[512];
-	size_t i;
-
-	json_array_foreach(nodes, i, node)
-	{
-		const char *chain = json_string_value(json_object_get(node, "certificate_chain"));
-
-		if (!chain)
-			continue;
-		if (!context && tls_context_create(&context, &files, SECRET_FILE_START_MS, error,
-						   sizeof(error)) != 0)
-			break;
-		if (tls_context_trusts(context, chain))
-			trusts_any = true;
-		else
-			advise(found, node, "certificate_untrusted",
-			       "its certificate comes from another CA, so clients refuse it: "
-			       "give it one of the cluster's CA, or add its CA to --ca-file "
-			       "and to all clients");
-	}
-	for (i = 0; i < json_array_size(found); i++)
-		json_object_set_new(json_array_get(found, i), "notice", json_true());
-	if (trusts_any)
-		json_array_extend(problems, found);
-	json_decref(found);
-	SSL_CTX_free(context);
-}
-
-/* Adds what the nodes say of their secrets and ports to the problems and the advice. */
-static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_strict)
-{
-	json_t *advice = json_object_get(cluster, "advice");
-	/* A strict check does not pass what it could not look at. */
-	json_t *doubts = is_strict ? json_object_get(cluster, "problems") : advice;
-	json_t *all = NULL, *node, *finding;
-	size_t i, k;
-
-	if (admin_get_quietly(ctl, "/v1/security", &all) != CTL_OK)
-		json_array_append_new(doubts,
-				      json_pack("{ss ss}", "kind", "ports_unknown", "text",
-						"the nodes' ports and certificates are not known: "
-						"try again with a longer --timeout"));
-	json_array_foreach(json_value_at(all, "nodes"), i, node)
-	{
-		if (json_is_string(json_object_get(node, "error")))
-			advise(doubts, node, "ports_unknown",
-			       "its ports and certificates are not known: it does not answer");
-		json_array_foreach(json_value_at(node, "findings"), k, finding)
-		{
-			const char *kind = json_text_at(finding, "kind");
-			const bool is_notice = strcmp(kind, "secret_file_unusable") == 0;
-			json_t *list = is_notice || json_is_true_at(finding, "is_problem")
-					       ? json_object_get(cluster, "problems")
-					       : advice;
-
-			advise(list, node, kind, json_text_at(finding, "text"));
-			if (is_notice)
-				json_object_set_new(json_array_get(list, json_array_size(list) - 1),
-						    "notice", json_true());
-		}
-	}
-	check_authorities(ctl, json_value_at(all, "nodes"), json_object_get(cluster, "problems"));
-	json_decref(all);
-}
-
-static void advise_on_tags(struct ctl *ctl, json_t *cluster)
-{
-	json_t *all = NULL, *node, *tag;
-	size_t i, k;
-
-	if (json_is_true_at(cluster, "cluster.slots"))
-		admin_get_quietly(ctl, "/v1/tags", &all);
-	json_array_foreach(json_value_at(all, "nodes"), i, node)
-	{
-		json_array_foreach(json_value_at(node, "tags"), k, tag)
-		{
-			char *text = request_view_tag_advice(tag);
-
-			if (text)
-				advise(json_object_get(cluster, "advice"), node,
-				       json_text_at(tag, "kind"), text);
-			free(text);
-		}
-	}
-	json_decref(all);
-}
-
-/* Prints one list: the problems, and then the advice and the notes, which are marked as advice. */
-static enum ctl_exit print_check_json(struct ctl *ctl, const json_t *cluster)
-{
-	json_t *all = json_array(), *notes = cluster_view_notes(cluster), *entry;
-	enum ctl_exit code;
-	size_t i;
-
-	json_array_extend(all, json_object_get(cluster, "problems"));
-	i = json_array_size(all);
-	json_array_extend(all, json_object_get(cluster, "advice"));
-	json_array_extend(all, notes);
-	for (; (entry = json_array_get(all, i)); i++)
-		json_object_set_new(entry, "advice", json_true());
-	code = command_print_json(ctl, all);
-	json_decref(notes);
-	json_decref(all);
-	return code;
-}
-
-static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
-{
-	bool is_loss_accepted = command_take_word(&argc, argv, "--accept-data-loss");
-	bool is_mix_accepted = command_take_word(&argc, argv, "--accept-mixed-settings");
-	bool is_strict = command_take_word(&argc, argv, "--strict");
-	enum ctl_exit code = no_arguments(ctl, argc, argv);
-	json_t *cluster;
-	size_t count;
-
-	if (code == CTL_OK)
-		code = get_settled(ctl, awaits_only_members, &cluster);
-	if (code != CTL_OK)
-		return code;
-	advise_on_security(ctl, cluster, is_strict);
-	advise_on_tags(ctl, cluster);
-	if (is_loss_accepted)
-		drop_problems(json_object_get(cluster, "problems"), "items_lost");
-	if (is_mix_accepted) {
-		drop_problems(json_object_get(cluster, "problems"), "settings_differ");
-		drop_problems(json_object_get(cluster, "problems"), "users_differ");
-		drop_problems(json_object_get(cluster, "problems"), "certificate_untrusted");
-	}
-	count = json_array_size(json_object_get(cluster, "problems"));
-	if (ctl->output == CTL_OUTPUT_JSON) {
-		code = print_check_json(ctl, cluster);
-	} else {
-		cluster_view_problems(cluster, ctl->out);
-		cluster_view_advice(cluster, command_remarks(ctl));
-		cluster_view_print_notes(cluster, command_remarks(ctl));
-		fputs(count == 0 ? "all is well\n" : "", ctl->out);
-	}
-	if (code == CTL_OK && (is_strict ? count : count_faults(cluster, NULL)) > 0)
-		code = CTL_NO;
 	json_decref(cluster);
 	return code;
 }
@@ -622,7 +415,7 @@ static void wait_for_claims(struct ctl *ctl)
 {
 	json_t *cluster;
 
-	if (get_settled(ctl, has_pending_claims, &cluster) != CTL_OK)
+	if (ctl_check_get_settled(ctl, has_pending_claims, &cluster) != CTL_OK)
 		return;
 	if (has_pending_claims(cluster))
 		fputs("godwitctl: the node serves what it claimed once a majority of the voters "
@@ -693,11 +486,15 @@ const struct command commands_cluster[] = {
 	  run_remove, COMMAND_CHANGES },
 	{ "cluster status", "", "show the cluster as this node sees it, and what is wrong", NULL,
 	  run_status, COMMAND_LOOKS },
-	{ "cluster check", "[--strict] [--accept-data-loss] [--accept-mixed-settings]",
+	{ "cluster check", "[--strict] [--wait TIME] [--accept-data-loss] [--accept-mixed-settings]",
 	  "list problems and remedies; exit code 1 if there are any",
+	  "A finding is labelled problem, notice, or wait if it is ordinary work that ends by "
+	  "itself. A notice, such as too little memory to stop a node, gives exit code 1 only "
+	  "with --strict. So does the wait for a snapshot or for the end of a leave.\n"
+	  "--wait repeats the check until it passes, for at most so long, also while the node "
+	  "does not answer. New findings and the progress go to standard error meanwhile. The "
+	  "output and the exit code are those of the last check.\n"
 	  "A loss of items is reported until you run godwitctl cluster accept-loss.\n"
-	  "Partitions that have lost items give exit code 1 only with --strict.\n"
-	  "So do some other problems, such as too little memory to stop a node.\n"
 	  "--accept-data-loss leaves losses out of this one check: for caches.\n"
 	  "--accept-mixed-settings leaves out settings and users that differ,\n"
 	  "and certificates of another CA: for a rolling restart.\n"
@@ -706,7 +503,7 @@ const struct command commands_cluster[] = {
 	  "All that is advice, which never changes the exit code.\n"
 	  "Advice goes to standard error, or with --wide to standard output. In JSON, its entries "
 	  "have \"advice\": true.\n",
-	  run_check, COMMAND_LOOKS },
+	  ctl_check_run, COMMAND_LOOKS },
 	{ "cluster accept-loss", "", "end the reports of items that were lost so far",
 	  "Holds for the whole cluster. A later loss is reported again.\n", run_accept_loss,
 	  COMMAND_CHANGES },

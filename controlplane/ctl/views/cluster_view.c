@@ -9,6 +9,7 @@
 #include "controlplane/ctl/text/json_path.h"
 #include "controlplane/ctl/text/json_table.h"
 #include "controlplane/ctl/text/paragraph.h"
+#include "controlplane/ctl/text/table.h"
 
 #define LABEL_WIDTH 12u
 
@@ -84,29 +85,65 @@ static void print_effects(const json_t *findings, size_t index, FILE *out)
 	}
 }
 
-static uint32_t print_findings(const json_t *findings, const char *label, FILE *out)
+const char *cluster_view_weight(const json_t *finding)
 {
-	const json_t *finding;
+	return json_string_value(json_object_get(finding, "weight"))
+		       ?: json_is_true_at(finding, "notice") ? "notice"
+							     : "problem";
+}
+
+void cluster_view_finding(const json_t *finding, FILE *out)
+{
+	paragraph_print_field(out, cluster_view_weight(finding), LABEL_WIDTH, "%s",
+			      json_text_at(finding, "text"));
+}
+
+uint32_t cluster_view_problems(const json_t *cluster, FILE *out)
+{
+	const json_t *findings = json_value_at(cluster, "problems"), *finding;
 	size_t i;
 
 	json_array_foreach(findings, i, finding)
 	{
 		if (json_value_at(finding, "cause"))
 			continue;
-		paragraph_print_field(out, label, LABEL_WIDTH, "%s", json_text_at(finding, "text"));
+		cluster_view_finding(finding, out);
 		print_effects(findings, i, out);
 	}
 	return (uint32_t)json_array_size(findings);
 }
 
-uint32_t cluster_view_problems(const json_t *cluster, FILE *out)
+void cluster_view_progress(const json_t *cluster, FILE *out)
 {
-	return print_findings(json_value_at(cluster, "problems"), "problem", out);
+	const json_t *progress = json_object_get(cluster, "progress");
+	const char *node = json_text_at(progress, "node");
+	const uint64_t left = json_integer_at(progress, "partitions_left");
+	char done[TABLE_NUMBER_SIZE], all[TABLE_NUMBER_SIZE], rate[TABLE_NUMBER_SIZE];
+	char time[TABLE_NUMBER_SIZE], outlook[32 + TABLE_NUMBER_SIZE] = "";
+
+	if (!json_is_object(progress))
+		return;
+	if (json_is_integer(json_object_get(progress, "eta_ms")))
+		snprintf(outlook, sizeof(outlook), " and about %s",
+			 table_duration(time, (json_integer_at(progress, "eta_ms") + 999) / 1000 * 1000));
+	paragraph_print_field(out, "progress", LABEL_WIDTH,
+			      "%s%s%s: %s of %s at %s/s, %" PRIu64 " partition%s%s left",
+			      json_text_at(progress, "kind"), node[0] ? " of " : "", node,
+			      table_bytes(done, json_number_at(progress, "bytes")),
+			      table_bytes(all, json_number_at(progress, "bytes_expected")),
+			      table_bytes(rate, json_number_at(progress, "bytes_per_s")), left,
+			      left == 1 ? "" : "s", outlook);
 }
 
 void cluster_view_advice(const json_t *cluster, FILE *out)
 {
-	print_findings(json_value_at(cluster, "advice"), "advice", out);
+	const json_t *advice;
+	size_t i;
+
+	json_array_foreach(json_value_at(cluster, "advice"), i, advice)
+	{
+		paragraph_print_field(out, "advice", LABEL_WIDTH, "%s", json_text_at(advice, "text"));
+	}
 }
 
 /* Adds a note that has 'text', which it takes, and the members of 'facts'. */

@@ -12,6 +12,12 @@ void cluster_view_status(const json_t *cluster, FILE *out);
 
 /* Prints its problems, one a line; returns how many there are. */
 uint32_t cluster_view_problems(const json_t *cluster, FILE *out);
+/* Prints one of them, labelled with its weight. */
+void cluster_view_finding(const json_t *finding, FILE *out);
+/* Returns "problem", "wait" or "notice", also for a finding that no node has weighed. */
+const char *cluster_view_weight(const json_t *finding);
+/* Prints how far a join, a leave or a repair is, or nothing if there is none. */
+void cluster_view_progress(const json_t *cluster, FILE *out);
 /* What fails no check, in the same form. */
 void cluster_view_advice(const json_t *cluster, FILE *out);
 /* Returns a new list of what the reply says of the failures that the cluster survives, of its zones,
