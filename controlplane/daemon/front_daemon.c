@@ -358,6 +358,7 @@ static void log_refusals(struct front_daemon *daemon, uint32_t dialect)
 		[FRONT_REFUSAL_FORBIDDEN] = "refused commands that tcp.flush_all, tcp.list_keys, resp.scripts or resp.several_keys forbids",
 		[FRONT_REFUSAL_LOGIN] = "refused clients without a name and password of tcp.password_file or users.file, which a public address always needs unless tcp.allow names it",
 		[FRONT_REFUSAL_DENIED] = "refused commands for which users.file does not give the right or the key",
+		[FRONT_REFUSAL_REMOVED] = REFUSAL_LOG_REMOVED,
 		[FRONT_REFUSAL_TOO_LARGE] = "refused values that are larger than storage.value_size_max",
 		[FRONT_REFUSAL_NO_MEMORY] = "refused values for lack of memory: godwitctl cluster check names the full node and the option to raise",
 		[FRONT_REFUSAL_CLUSTER] = "commands have failed in the cluster: see godwitctl cluster check",

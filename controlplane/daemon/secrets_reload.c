@@ -97,6 +97,8 @@ static int read_users(struct secrets_reload *reload, uint32_t ms_max, char *erro
 	if (result == 0 && options->users_file[0])
 		result = users_file_read(users, options->users_file, ms_max, error,
 					 CLUSTER_ERROR_SIZE);
+	if (result == 0 && !users_remember_removed(users, reload->users))
+		result = -ENOMEM;
 	if (result == 0)
 		result = give_to_data_port(reload, users);
 	if (result == 0)
@@ -326,6 +328,7 @@ static void log_refusals(struct secrets_reload *reload)
 					"them a libgodwit that is later than 0.4.0"),
 		[CORE_REFUSAL_DENIED] = ("refused operations for which users.file does not give "
 					 "the right or the key"),
+		[CORE_REFUSAL_REMOVED] = REFUSAL_LOG_REMOVED,
 	};
 
 	for (uint32_t kind = 0; kind < CORE_REFUSAL_KINDS; kind++) {

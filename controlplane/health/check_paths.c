@@ -122,6 +122,32 @@ static void name_suspect(struct findings *f, char *text, size_t size)
 	}
 }
 
+static bool locks_out(const struct member *member)
+{
+	return member && (member->node.health.traits & NODE_TRAIT_LOCKS_OUT);
+}
+
+static void check_lockouts(struct findings *f)
+{
+	char places[CLUSTER_PROBLEM_SIZE] = "";
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(f->cluster)); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (locks_out(member) && count++ < PLACES_MAX)
+			add_place(places, sizeof(places), member->node.name, member->node.name);
+	}
+	if (count > 0)
+		cluster_check_found(
+			f, "requests_failing",
+			"clients whose secret or user was removed are denied%s%s: give them a valid "
+			"secret, put theirs back, or stop them. The logs of these nodes name their "
+			"users and addresses, and 'godwitctl clients' shows those of the data port "
+			"as (removed)",
+			places, count > PLACES_MAX ? ", and elsewhere" : "");
+}
+
 void cluster_check_outcomes(struct findings *f)
 {
 	const struct membership *members = cluster_members(f->cluster);
@@ -134,6 +160,8 @@ void cluster_check_outcomes(struct findings *f)
 		const struct node_ids *failing = member ? &member->node.health.failing : NULL;
 
 		for (uint32_t k = 0; failing && k < node_ids_count(failing); k++) {
+			if (locks_out(member) && failing->ids[k] == member->node.id)
+				continue;
 			if (count++ < PLACES_MAX)
 				add_place(places, sizeof(places), member->node.name,
 					  membership_name(members, failing->ids[k], name));
@@ -151,4 +179,5 @@ void cluster_check_outcomes(struct findings *f)
 			count > 1 ? ". A healthy node is named too if it waits for an owner or a "
 				    "replica on a faulty one"
 				  : "");
+	check_lockouts(f);
 }

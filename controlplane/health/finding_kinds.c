@@ -190,8 +190,10 @@ static const struct finding_kind {
 	  "Stop no node until `godwitctl migrations` shows none." },
 	{ "requests_failing", "problem",
 	  "Many requests fail, time out or have to be repeated, at a node or between two. "
-	  "Connections that are refused at `tcp.connections` count too.",
-	  "Follow the other findings. Without any, check the network, the CPUs and the load of "
+	  "Connections that are refused at `tcp.connections` count too, and so do clients "
+	  "whose secret or user was removed.",
+	  "Give such clients a valid secret, or stop them. Otherwise follow the other findings. "
+	  "Without any, check the network, the CPUs and the load of "
 	  "the named nodes. A healthy node is named too if it waits for a faulty one." },
 	{ "saturated", "advice",
 	  "Requests have queued at all workers of a member in 24 of the last 32 seconds, and it "

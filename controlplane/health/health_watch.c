@@ -451,6 +451,8 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 	look_at_port(watch, source, &health);
 	outcome_watch_look(&watch->outcomes, source->cluster, source->dataplane, watch->port_missed,
 			   source->refused_clients, &health);
+	lockout_watch_look(&watch->lockouts, source->removed_user_denials,
+			   cluster_self_id(source->cluster), source->log, &health);
 	look_at_cluster(source, &health);
 	look_at_handover(source, &health);
 	look_at_copies(source, &health);

@@ -8,6 +8,7 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/config/options.h"
+#include "controlplane/health/lockout_watch.h"
 #include "controlplane/health/outcomes.h"
 #include "controlplane/migration/migrator.h"
 #include "dataplane/dataplane.h"
@@ -88,6 +89,7 @@ struct health_watch {
 	struct port_host_bytes interface_traffic;
 	uint64_t traffic_ms;
 	struct outcome_watch outcomes;
+	struct lockout_watch lockouts;
 };
 
 /* Returns the link's bytes a second since the last call, in its busier direction. The interface
@@ -109,6 +111,7 @@ struct health_source {
 	uint32_t traits;           /* These are bits of enum node_trait. */
 	struct node_refusals refusals;
 	uint64_t refused_clients; /* So many TCP clients have ever found no free connection. */
+	uint64_t removed_user_denials; /* This is the result of node_report_removed_user_denials(). */
 	bool is_stalled;
 	bool is_snapshot_failing;
 	bool lacks_room_for_moves; /* This is the result of rebalance_driver_lacks_room(). */

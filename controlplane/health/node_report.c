@@ -26,3 +26,9 @@ struct report_counter node_report_counter(const struct node_report *report, cons
 	}
 	return (struct report_counter){ 0 };
 }
+
+uint64_t node_report_removed_user_denials(const struct node_report *report)
+{
+	return node_report_counter(report, "removed_user_denials").value +
+	       node_report_counter(report, "http_removed_user_denials").value;
+}

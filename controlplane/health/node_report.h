@@ -109,4 +109,7 @@ void node_report_totals(const struct node_report *report, struct report_totals *
 /* All zero when there is no such counter. */
 struct report_counter node_report_counter(const struct node_report *report, const char *name);
 
+/* Returns how many requests all ports have denied because their secret or user was removed. */
+uint64_t node_report_removed_user_denials(const struct node_report *report);
+
 #endif

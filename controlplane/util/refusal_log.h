@@ -12,6 +12,9 @@
 
 #define REFUSAL_LOG_MS 60000u
 #define REFUSAL_LOG_HOSTS 16u
+/* Every port logs this message for the same cause. */
+#define REFUSAL_LOG_REMOVED                                                                        \
+	"denied clients whose secret or user was removed: give them a valid one, or stop them"
 
 /* Of one kind; all zeros at first. Thread safety: the control thread owns it. */
 struct refusal_log {

@@ -4,6 +4,7 @@
  */
 #include "dataplane/access/access_users.h"
 
+#include <assert.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,13 +33,19 @@ struct users *users_copy(const struct users *users)
 		return NULL;
 	memcpy(copy, users, size_of(users->count));
 	copy->capacity = copy->count;
-	return copy;
+	copy->removed = users->removed ? users_copy(users->removed) : nullptr;
+	if (copy->removed || !users->removed)
+		return copy;
+	users_destroy(copy);
+	return nullptr;
 }
 
 void users_destroy(struct users *users)
 {
-	if (users)
-		explicit_bzero(users, size_of(users->count));
+	if (!users)
+		return;
+	users_destroy(users->removed);
+	explicit_bzero(users, size_of(users->count));
 	free(users);
 }
 
@@ -52,6 +59,39 @@ bool users_add(struct users *users, const struct user *user)
 			former->has_old_secret = true;
 	}
 	users->items[users->count++] = *user;
+	return true;
+}
+
+/* Adds the users of 'former' that 'users' lacks to 'removed'. The user with the proof none is left
+ * out, because every stranger has that proof.
+ */
+static void add_removed(struct users *removed, const struct users *former,
+			const struct users *users)
+{
+	for (uint32_t i = 0; former && i < former->count; i++) {
+		const struct user *user = &former->items[i];
+		const struct user *present = users_find(users, &user->proof);
+		struct user trace = { .proof = user->proof };
+
+		if (user->proof.kind == USER_BY_NOTHING ||
+		    (present && strcmp(present->name, user->name) == 0) ||
+		    users_find(removed, &user->proof))
+			continue;
+		memcpy(trace.name, user->name, sizeof(trace.name));
+		users_add(removed, &trace);
+	}
+}
+
+bool users_remember_removed(struct users *users, const struct users *before)
+{
+	assert(!users->removed);
+	if (!before)
+		return true;
+	users->removed = users_create();
+	if (!users->removed)
+		return false;
+	add_removed(users->removed, before, users);
+	add_removed(users->removed, before->removed, users);
 	return true;
 }
 

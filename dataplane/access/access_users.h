@@ -74,6 +74,10 @@ struct users {
 	 * ones.
 	 */
 	uint64_t serial;
+	/* Earlier sets had these users, and this one lacks them. They have only their names and
+	 * proofs, and let a node tell its former clients from strangers. NULL: there are none.
+	 */
+	struct users *removed;
 	uint32_t count;
 	uint32_t capacity;
 	struct user items[] __attribute__((counted_by(capacity)));
@@ -91,6 +95,11 @@ void users_destroy(struct users *users);
  */
 bool users_add(struct users *users, const struct user *user);
 
+/* Fills users->removed with the last USERS_MAX users that were removed, given that 'users' replaces
+ * 'before', which may be NULL. Returns false without memory.
+ */
+[[nodiscard]] bool users_remember_removed(struct users *users, const struct users *before);
+
 /* Hashes a secret, a certificate's common name or a "name password" into a proof for users_find().
  */
 struct user_proof user_proof_of(enum user_proof_kind kind, const void *bytes, size_t size);
@@ -106,6 +115,13 @@ void users_digest(const struct users *users, uint8_t digest[USER_DIGEST_SIZE]);
  * right.
  */
 const struct user *users_find(const struct users *users, const struct user_proof *proof);
+/* Returns the removed user who had this proof, or NULL. */
+static inline const struct user *users_find_removed(const struct users *users,
+						    const struct user_proof *proof)
+{
+	return users->removed ? users_find(users->removed, proof) : nullptr;
+}
+
 /* Returns the user with the proof none, or NULL. Accepts NULL. */
 static inline const struct user *users_find_anonymous(const struct users *users)
 {

@@ -104,6 +104,8 @@
 	X(STATUS_TOO_FEW_COPIES, status_too_few_copies,                                            \
 	  "writes answered TOO_FEW_COPIES: fewer are in step than cluster.copies_min")             \
 	X(STATUS_DENIED, status_denied, "operations answered DENIED: their user may not do that")  \
+	X(REMOVED_USER_DENIALS, removed_user_denials,                                              \
+	  "operations and TCP logins denied because their secret or user was removed")             \
 	X(NO_SPACE_AT_BACKUP, no_space_at_backup,                                                  \
 	  "writes answered NO_SPACE because a replica on another node is full")                    \
 	X(WRITES_AWAITING_MEMORY, writes_awaiting_memory,                                          \

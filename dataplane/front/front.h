@@ -99,6 +99,8 @@ enum front_refusal_kind {
 	FRONT_REFUSAL_LOGIN,
 	/* The user may not use the command or its key. */
 	FRONT_REFUSAL_DENIED,
+	/* The client's secret or user was removed. That is a refusal of a login too. */
+	FRONT_REFUSAL_REMOVED,
 	FRONT_REFUSAL_TOO_LARGE,
 	FRONT_REFUSAL_NO_MEMORY,
 	/* The cluster could not carry the command out. */

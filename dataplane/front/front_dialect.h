@@ -363,6 +363,8 @@ struct front_session {
 	bool is_over;
 	/* The user has logged in. */
 	bool is_known;
+	/* The client's last attempt to log in was with a secret that had been removed. */
+	bool has_removed_secret;
 	/* The session waits for something that other sessions use, so it is polled in each turn. */
 	bool is_starved;
 	/* The connection is closed, or the dialect has asked for that. */

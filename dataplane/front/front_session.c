@@ -261,12 +261,25 @@ void front_session_find_user(struct front_session *session, const struct users *
 	session->users_serial = users->serial;
 }
 
+static void note_removed(const struct front_session *session, const struct user *removed,
+			 const char *command)
+{
+	client_refusal_note_by(
+		&session->host->refusals[session->dialect->index][FRONT_REFUSAL_REMOVED],
+		session->client, "not authenticated", removed, command);
+}
+
 bool front_session_log_in(struct front_session *session, const struct users *users,
 			  const uint8_t *text, uint32_t size)
 {
 	const struct user *user = users_find_by_login(users, text, size);
+	const struct user *removed =
+		!user && users->removed ? users_find_by_login(users->removed, text, size) : nullptr;
 
 	front_count(session->counters, FRONT_COUNT_AUTH_CMDS);
+	session->has_removed_secret = removed != nullptr;
+	if (removed)
+		note_removed(session, removed, "auth");
 	if (!user) {
 		front_count(session->counters, FRONT_COUNT_AUTH_ERRORS);
 		return false;
@@ -301,11 +314,29 @@ void front_note_flush(const struct front_session *session, const char *command)
 			    front_session_shown_user(session), command, core->now_ms);
 }
 
+/* Counts a command that was refused for lack of a login, if the client once had a valid one. The
+ * session still has that proof if it was a certificate, or if the connection is older than the
+ * removal.
+ */
+static void count_if_removed(const struct front_session *session, const char *command)
+{
+	const struct users *users = front_users_of(session->host);
+	const struct user *removed =
+		users && !session->is_known ? users_find_removed(users, &session->proof) : nullptr;
+
+	if (removed)
+		note_removed(session, removed, command);
+	if (removed || session->has_removed_secret)
+		core_count(&session->host->core->counters, COUNT_REMOVED_USER_DENIALS);
+}
+
 void front_count_refusal(struct front_session *session, enum front_refusal_kind kind,
 			 const char *answer, const char *command)
 {
 	front_count(session->counters, FRONT_COUNT_ERRORS);
 	front_count_add(session->counters, FRONT_COUNT_DENIED, kind == FRONT_REFUSAL_DENIED);
+	if (kind == FRONT_REFUSAL_LOGIN)
+		count_if_removed(session, command);
 	front_note_refusal(session, kind, answer, command);
 }
 

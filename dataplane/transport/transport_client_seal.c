@@ -36,6 +36,12 @@ struct sealed_session {
 	const struct user *user;
 	bool may_do_all;
 	struct user_proof proof;
+	/* The worker noticed at this time stamp that the user was gone. */
+	uint32_t removal_stamp;
+	/* No datagram with a lower counter is counted as denied any more. */
+	uint64_t denial_counter_min;
+	/* While 'user' is NULL, this is the removed user, if the node remembers that one. */
+	const struct user *removed;
 	struct sealed_session *next_free;
 	_Alignas(64) uint8_t key[SEAL_KEY_BYTES];
 };
@@ -314,13 +320,14 @@ static const char *name_of_opcode(uint32_t opcode)
 	return core_counter_table.rows[COUNT_OP_GET + opcode - WIRE_GET].name + strlen("op_");
 }
 
-/* Sets WIRE_IS_DENIED on the operations that 'user' may not run, or on all if 'user' is NULL.
- * Returns whether any operation writes. Denied writes are deduplicated like others, so a change of
- * rights between two copies of a write cannot make it happen twice.
+/* Sets WIRE_IS_DENIED on the operations that the session's user may not run, or on all if that user
+ * is gone. Returns whether any operation writes. Denied writes are deduplicated like others, so a
+ * change of rights between two copies of a write cannot make it happen twice.
  */
-static bool judge_operations(struct core *core, const struct user *user, uint8_t *datagram,
-			     const struct packet_view *view)
+static bool judge_operations(struct core *core, const struct sealed_session *session,
+			     uint8_t *datagram, const struct packet_view *view)
 {
+	const struct user *user = session->user;
 	const uint8_t *at = datagram + WIRE_HEADER_SIZE, *next;
 	struct wire_request_op op;
 	bool writes = false;
@@ -333,17 +340,36 @@ static bool judge_operations(struct core *core, const struct user *user, uint8_t
 		if (user && may_ask(user, &op))
 			continue;
 		datagram[at - datagram + 1] |= WIRE_IS_DENIED;
-		client_refusal_note_by(&core->refusals[CORE_REFUSAL_DENIED],
-				       packet_client(&core->shared->local, view), "DENIED", user,
-				       name_of_opcode(op.opcode));
+		client_refusal_note_by(
+			&core->refusals[user ? CORE_REFUSAL_DENIED : CORE_REFUSAL_REMOVED],
+			packet_client(&core->shared->local, view), "DENIED",
+			user ?: session->removed, name_of_opcode(op.opcode));
 	}
 	return writes;
 }
 
-static void find_user(struct sealed_session *session, const struct users *users)
+/* Counts the operations of a session whose user is gone, unless the datagram may be a replay.
+ * Otherwise a stranger could raise an alarm with a recording. The stamp shows that the client made
+ * the request after the removal, and the counter shows that it has not been counted before.
+ */
+static __rte_noinline void count_removed(struct core *core, struct sealed_session *session,
+					 const struct packet_view *view, uint32_t stamp,
+					 uint64_t counter)
 {
+	if ((int32_t)(stamp - session->removal_stamp) <= 0 || counter < session->denial_counter_min)
+		return;
+	session->denial_counter_min = counter + 1;
+	core_count_add(&core->counters, COUNT_REMOVED_USER_DENIALS, view->wire.op_count);
+}
+
+static __rte_noinline void find_user(struct sealed_session *session, const struct users *users,
+				     uint64_t now_ms)
+{
+	if (session->user || session->users_serial == 0)
+		session->removal_stamp = wire_seal_stamp_of(now_ms);
 	session->users_serial = users->serial;
 	session->user = users_find(users, &session->proof);
+	session->removed = session->user ? nullptr : users_find_removed(users, &session->proof);
 	session->may_do_all = session->user && user_may_use_all_keys(session->user, USER_WRITE);
 }
 
@@ -353,17 +379,19 @@ static void find_user(struct sealed_session *session, const struct users *users)
  */
 static enum drop_reason judge_request(struct core *core, struct sealed_session *session,
 				      uint8_t *datagram, const struct packet_view *view,
-				      uint32_t stamp)
+				      uint32_t stamp, uint64_t counter)
 {
 	const struct users *users = access_of(core)->users;
 	const bool is_fresh = wire_client_seal_is_fresh(stamp, core->now_ms);
 
 	if (unlikely(session->users_serial != users->serial))
-		find_user(session, users);
+		find_user(session, users, core->now_ms);
 	if (likely(session->may_do_all && is_fresh))
 		return DROP_NONE;
-	return judge_operations(core, session->user, datagram, view) && !is_fresh ? DROP_SEAL_STALE
-										  : DROP_NONE;
+	if (unlikely(!session->user))
+		count_removed(core, session, view, stamp, counter);
+	return judge_operations(core, session, datagram, view) && !is_fresh ? DROP_SEAL_STALE
+									    : DROP_NONE;
 }
 
 const struct user_proof *client_seal_proof(const struct core *core, uint32_t id, uint64_t token)
@@ -496,7 +524,8 @@ bool client_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_vi
 				view->wire.token, packet_remote_ipv6(view->frame)))
 		return refuse_session(core, mbuf, view, counter);
 	if (likely(view->wire.kind == WIRE_REQUEST))
-		reason = judge_request(core, session_of(core, view), datagram, view, stamp);
+		reason =
+			judge_request(core, session_of(core, view), datagram, view, stamp, counter);
 	else if (view->wire.kind == WIRE_MAP_REQUEST || view->wire.kind == WIRE_GOODBYE)
 		reason = packet_parse_payload(view);
 	else

@@ -327,6 +327,7 @@ static const struct counter_row counter_rows[] = {
 	{ "http_auth_errors", 0, "HTTP requests refused for lack of a token or a user's secret." },
 	{ "http_denied", 0, "HTTP requests refused for their user's rights, or for their Host header." },
 	{ "http_memory_full", 0, "HTTP requests refused and connections closed because others needed the memory." },
+	{ "http_removed_user_denials", 0, "HTTP requests refused because their secret or user was removed." },
 };
 
 const struct counter_table admin_http_counter_table = { counter_rows, sizeof(counter_rows) / sizeof(counter_rows[0]) };
@@ -351,4 +352,5 @@ void admin_http_counters(const struct admin_http *http, uint64_t *values)
 	values[2] = counts.auth_errors;
 	values[3] = counts.denied;
 	values[4] = counts.memory_full;
+	values[5] = counts.removed_user_denials;
 }

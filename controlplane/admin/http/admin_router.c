@@ -308,6 +308,17 @@ static bool is_routine(const struct admin_route *route)
 	       strcmp(route->path, "/v1/cluster/restore-notice") == 0;
 }
 
+static void name_removed_user(const struct users *users, const struct admin_call *call,
+			      struct admin_verdict *verdict)
+{
+	const struct user *user =
+		users && users->removed ? admin_access_user(users->removed, call) : nullptr;
+
+	verdict->is_user_removed = user != nullptr;
+	if (user)
+		memcpy(verdict->user, user->name, sizeof(verdict->user));
+}
+
 bool admin_router_judge(const struct admin_router *router, const struct admin_call *call,
 			struct admin_verdict *verdict, struct admin_reply *reply)
 {
@@ -329,6 +340,8 @@ bool admin_router_judge(const struct admin_router *router, const struct admin_ca
 	if (to.request.user || (router->token.size && is_token_right(router, call->authorization)))
 		snprintf(verdict->user, sizeof(verdict->user), "%s",
 			 to.request.user ? to.request.user->name : ADMIN_TOKEN_USER);
+	else if (!is_admitted && reply->status == 401)
+		name_removed_user(router->users, call, verdict);
 	return is_admitted;
 }
 

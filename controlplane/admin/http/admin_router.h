@@ -39,6 +39,7 @@ struct admin_verdict {
 	size_t body_size_max;
 	bool is_json; /* its body will be parsed */
 	bool is_probe;
+	bool is_user_removed; /* the login was refused, but was once that of 'user' */
 	bool is_command; /* it changes the cluster or a node, or flushes */
 };
 

@@ -153,6 +153,7 @@ void http_connection_begin_reply(struct connection *connection)
 	bool is_written;
 
 	server->counts.auth_errors += reply->status == 401;
+	server->counts.removed_user_denials += connection->verdict.is_user_removed;
 	connection->is_resting =
 		is_refused && connection->input && !TAILQ_EMPTY(&server->memory.line);
 	server->counts.denied += reply->status == 403;
@@ -241,7 +242,7 @@ static void count_request(struct connection *connection)
 	struct census_client client;
 
 	connection->proof = connection->verdict.proof;
-	connection->has_login = connection->verdict.user[0] != '\0';
+	connection->has_login = connection->verdict.user[0] && !connection->verdict.is_user_removed;
 	client = http_connection_client(connection);
 	client.requests = 1;
 	census_add(connection->server->census, client);

@@ -37,6 +37,7 @@ struct http_counts {
 	uint64_t auth_errors;
 	uint64_t denied;
 	uint64_t memory_full;
+	uint64_t removed_user_denials;
 };
 
 /* NULL without memory or a descriptor. */

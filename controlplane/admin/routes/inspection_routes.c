@@ -108,16 +108,18 @@ static json_t *partition_items_json(const struct dataplane *dataplane, uint32_t 
 	return array;
 }
 
-/* Counts the operations that this node has failed for lack of memory, an owner, copies or time. Each
- * attempt counts. The mistakes of clients do not, nor do the redirections and waits of a migration.
+/* Counts the operations that this node has failed for lack of memory, an owner, copies or time, or
+ * because their secret was removed. Each attempt counts. The mistakes of clients do not, nor do the
+ * redirections and waits of a migration.
  */
-static uint64_t count_failed(const struct dataplane *dataplane)
+static uint64_t count_failed(const struct dataplane *dataplane, const struct node_report *report)
 {
 	struct core_counters sums;
 
 	dataplane_counters(dataplane, &sums);
 	return sums.values[COUNT_STATUS_NO_SPACE] + sums.values[COUNT_STATUS_UNAVAILABLE] +
-	       sums.values[COUNT_STATUS_TOO_FEW_COPIES] + sums.values[COUNT_TCP_TIMEOUTS];
+	       sums.values[COUNT_STATUS_TOO_FEW_COPIES] + sums.values[COUNT_TCP_TIMEOUTS] +
+	       node_report_removed_user_denials(report);
 }
 
 static json_t *overview_here(const struct inspection *inspection)
@@ -137,8 +139,9 @@ static json_t *overview_here(const struct inspection *inspection)
 				    json_integer((json_int_t)process_resident_bytes()));
 		json_object_set_new(json, "release", json_string(report->version));
 		json_object_set_new(json, "port_kind", json_string(report->port_kind));
-		json_object_set_new(json, "failed",
-				    json_integer((json_int_t)count_failed(inspection->dataplane)));
+		json_object_set_new(
+			json, "failed",
+			json_integer((json_int_t)count_failed(inspection->dataplane, report)));
 		json_object_set_new(json, "workers", worker_loads_json(report));
 		json_object_set_new(json, "failovers", failovers_json(inspection->migrator));
 		json_object_set_new(

@@ -88,7 +88,7 @@ groups:
         expr: godwit_requests_failing
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "Many requests fail, time out or have to be repeated from {{ $labels.from }} to {{ $labels.to }}."}
+        annotations: {summary: "Many requests fail, time out, are denied for a removed secret or have to be repeated from {{ $labels.from }} to {{ $labels.to }}."}
       - alert: GodwitWorkersSaturated
         expr: min without (worker) (godwit_worker_saturated) == 1
         for: 10m

@@ -493,10 +493,15 @@ static void each_operation_needs_its_right_and_its_key(void)
 	}
 }
 
-static void a_change_of_rights_changes_no_outcome(void)
+static void remove_shop(uint32_t node)
 {
 	const struct user root = unit_user("root", USER_ADMIN, NULL);
 
+	unit_set_users(cluster.nodes[node].shared, cluster.nodes[node].period, &root, 1, OLD_KEY, 0);
+}
+
+static void a_change_of_rights_changes_no_outcome(void)
+{
 	begin(B, "shop");
 	CU_ASSERT_EQUAL(ask(WIRE_SET, "shop:1", "a"), WIRE_OK);
 	give_users(B, USER_READ, OLD_KEY, 0);
@@ -505,8 +510,62 @@ static void a_change_of_rights_changes_no_outcome(void)
 	give_users(B, USER_WRITE, OLD_KEY, 0);
 	CU_ASSERT_EQUAL(send_to(0), WIRE_DENIED);
 	CU_ASSERT_EQUAL(counter(A, "op_set"), 1);
-	unit_set_users(cluster.nodes[B].shared, cluster.nodes[B].period, &root, 1, OLD_KEY, 0);
+	remove_shop(B);
 	CU_ASSERT_EQUAL(ask(WIRE_GET, "shop:1", NULL), WIRE_DENIED);
+	finish();
+}
+
+/* A request counts once the client has had a reply from a later second than the removal. */
+static void a_removed_users_requests_count_as_failed(void)
+{
+	const struct wire_request_op ops[] = { unit_operation(WIRE_GET, "shop:1", NULL),
+					       unit_operation(WIRE_SET, "shop:2", "a") };
+
+	for (uint32_t node = A; node <= B; node++) {
+		begin(node, "shop");
+		for (uint32_t second = 0; second < 3; second++) {
+			CU_ASSERT_EQUAL(ask(WIRE_GET, "bank:1", NULL), WIRE_DENIED);
+			skip(1000);
+		}
+		remove_shop(node);
+		CU_ASSERT_EQUAL(ask(WIRE_GET, "shop:1", NULL), WIRE_DENIED);
+		skip(1000);
+		CU_ASSERT_EQUAL(ask(WIRE_GET, "shop:1", NULL), WIRE_DENIED);
+		CU_ASSERT_EQUAL(counter(node, "removed_user_denials"), 0);
+		remove_shop(node);
+		seal_all(ops, 2);
+		CU_ASSERT_EQUAL(send_to(0), WIRE_DENIED);
+		CU_ASSERT_EQUAL(counter(A, "removed_user_denials"), node == A ? 2 : 0);
+		CU_ASSERT_EQUAL(counter(B, "removed_user_denials"), node == B ? 2 : 0);
+		finish();
+	}
+}
+
+static void replayed_and_forged_requests_do_not_count_as_failed(void)
+{
+	struct unit_datagram recorded[3];
+
+	begin(A, "shop");
+	for (uint32_t i = 0; i < 3; i++) {
+		skip(1000);
+		CU_ASSERT_EQUAL(ask(WIRE_GET, "shop:1", NULL), WIRE_NOT_FOUND);
+		recorded[i] = sealed;
+	}
+	remove_shop(A);
+	for (uint32_t i = 0; i < 3; i++) {
+		sealed = recorded[i];
+		CU_ASSERT_EQUAL(send_to(0), WIRE_DENIED);
+		skip(1000);
+	}
+	CU_ASSERT_EQUAL(counter(A, "removed_user_denials"), 0);
+	CU_ASSERT_EQUAL(ask(WIRE_GET, "shop:1", NULL), WIRE_DENIED);
+	CU_ASSERT_EQUAL(send_to(0), WIRE_DENIED);
+	for (size_t bit = 0; bit < 8 * sealed.size; bit++) {
+		flip(sealed.payload, bit);
+		exchange(&client, 0, &sealed);
+		flip(sealed.payload, bit);
+	}
+	CU_ASSERT_EQUAL(counter(A, "removed_user_denials"), 1);
 	finish();
 }
 
@@ -548,6 +607,8 @@ int main(void)
 		UNIT_TEST(a_session_in_clear_ends_with_the_line_that_admitted_it),
 		UNIT_TEST(each_operation_needs_its_right_and_its_key),
 		UNIT_TEST(a_change_of_rights_changes_no_outcome),
+		UNIT_TEST(a_removed_users_requests_count_as_failed),
+		UNIT_TEST(replayed_and_forged_requests_do_not_count_as_failed),
 		UNIT_TEST(the_largest_datagrams_of_clear_sessions_fit),
 		UNIT_TEST(a_sealed_session_of_ipv6_is_of_one_address),
 		{ NULL, NULL },
