@@ -13,6 +13,10 @@
 #define MEASURED_MS_MAX 60000u
 /* A longer time between two batches is a pause between moves, or a fault of the other node. */
 #define GAP_MS_MAX 100u
+/* Less work between two looks is no full batch. Its time is that of messages and commits, as when
+ * a nearly empty cluster replaces the copies of a member that has stood still.
+ */
+#define WORK_MIN (128u * 1024u)
 /* To begin and to hand over one partition, beside other jobs. */
 #define PARTITION_MS UINT64_C(1)
 /* The others learn that the node stops. If a member is missing then, the plan waits for it. */
@@ -26,10 +30,12 @@ static uint64_t work_of(const struct handover_load *load)
 void handover_speed_look(struct handover_speed *speed, const struct handover_load *sent,
 			 uint64_t now_ms, bool is_measured)
 {
+	const uint64_t work = work_of(sent) - work_of(&speed->sent);
+
 	if (sent->items == speed->sent.items)
 		return;
-	if (is_measured && now_ms - speed->looked_ms <= GAP_MS_MAX) {
-		speed->work += work_of(sent) - work_of(&speed->sent);
+	if (is_measured && now_ms - speed->looked_ms <= GAP_MS_MAX && work >= WORK_MIN) {
+		speed->work += work;
 		speed->ms += now_ms - speed->looked_ms;
 	}
 	if (speed->ms >= MEASURED_MS_MAX) {

@@ -117,10 +117,12 @@ static uint64_t rate_of_jobs(const struct migrator *migrator, uint32_t job_count
 	return sum == 0 || (total != 0 && total < sum) ? total : sum;
 }
 
-static bool has_limited_target(const struct migrator *migrator)
+/* A target that catches up gets only a few of the items that are scanned for it. */
+static bool has_slow_target(const struct migrator *migrator)
 {
 	for (const struct full_sync *sync = migrator->syncs.first; sync; sync = sync->next) {
-		if (sync->seen.is_target_limited)
+		if (sync->seen.is_target_limited ||
+		    (sync->is_source && sync->way == SYNC_BY_CATCH_UP))
 			return true;
 	}
 	return false;
@@ -133,7 +135,7 @@ static void measure_speed(struct migrator *migrator)
 					    .items = migrator->syncs.counters.items_sent };
 
 	handover_speed_look(&migrator->speed, &sent, migrator_now(migrator),
-			    rate_of_jobs(migrator, 1) == 0 && !has_limited_target(migrator) &&
+			    rate_of_jobs(migrator, 1) == 0 && !has_slow_target(migrator) &&
 				    !copy_budget_is_serving(&migrator->budget));
 }
 

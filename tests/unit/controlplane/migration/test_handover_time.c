@@ -61,6 +61,16 @@ static void pauses_and_moves_that_were_held_back_do_not_count(void)
 	CU_ASSERT_EQUAL(handover_time_ms(&speed, &ten_gb, 0, HANDOVER_AT_BEST), PLAN_MS + 10000);
 }
 
+static void copies_of_nearly_empty_partitions_do_not_count(void)
+{
+	struct handover_speed speed = { 0 };
+
+	for (uint64_t i = 1; i <= 256; i++)
+		handover_speed_look(&speed, &(struct handover_load){ .bytes = 500 * i, .items = 10 * i },
+				    10 * i, true);
+	CU_ASSERT_EQUAL(handover_time_ms(&speed, &ten_gb, 0, HANDOVER_AT_BEST), PLAN_MS + 10000);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -68,6 +78,7 @@ int main(void)
 		UNIT_TEST(a_limit_of_the_rate_counts_when_it_is_lower),
 		UNIT_TEST(measured_moves_replace_the_assumption_and_fade),
 		UNIT_TEST(pauses_and_moves_that_were_held_back_do_not_count),
+		UNIT_TEST(copies_of_nearly_empty_partitions_do_not_count),
 		{ NULL, NULL },
 	};
 
