@@ -57,11 +57,22 @@ bool resize_find_move(const struct membership *membership, const struct cluster_
 			continue;
 		find_ends(membership, p, move);
 		owner = membership_find(membership, cluster_table_owner(owners, p));
+		/* After a swap the table names the target already, and the source as its replica. */
+		if (owner && &owner->node == move->to && !move->from)
+			owner = membership_find(membership, owners->entries[p].backups[0].id);
 		if (!move->from && owner && &owner->node != move->to)
 			move->from = &owner->node;
 		return true;
 	}
 	return false;
+}
+
+const char *resize_describe_way(const struct resize_move *move, char text[RESIZE_WAY_SIZE])
+{
+	snprintf(text, RESIZE_WAY_SIZE, "%s%s%s%s%s", move->from ? "from " : "",
+		 move->from ? move->from->name : "", move->from && move->to ? " " : "",
+		 move->to ? "to " : "", move->to ? move->to->name : "");
+	return text;
 }
 
 const struct node *resize_find_leaving(const struct membership *membership)
@@ -81,6 +92,7 @@ int resize_check(const struct membership *membership, const struct cluster_table
 {
 	const struct node *leaving = resize_find_leaving(membership);
 	struct resize_move move;
+	char way[RESIZE_WAY_SIZE];
 	uint32_t first = 0;
 
 	if (leaving && leaving->is_returning) {
@@ -102,10 +114,8 @@ int resize_check(const struct membership *membership, const struct cluster_table
 		first = move.partition + 1;
 	} while (yielding && partition_set_has(yielding, move.partition));
 	snprintf(error, error_size,
-		 "partition %u is on its way from %s to %s: wait until it has arrived (see "
-		 "godwitctl "
+		 "partition %u is on its way %s: wait until it has arrived (see godwitctl "
 		 "migrations), or cancel the move with godwitctl cancel %u",
-		 move.partition, move.from ? move.from->name : "?", move.to ? move.to->name : "?",
-		 move.partition);
+		 move.partition, resize_describe_way(&move, way), move.partition);
 	return -EBUSY;
 }

@@ -26,6 +26,10 @@ struct resize_move {
 bool resize_find_move(const struct membership *membership, const struct cluster_table *owners,
 		      uint64_t except, uint32_t first, struct resize_move *move);
 
+/* Writes "from a to b" into 'text', and returns it. An end that is not known is left out. */
+#define RESIZE_WAY_SIZE (2 * NODE_NAME_SIZE + 8)
+const char *resize_describe_way(const struct resize_move *move, char text[RESIZE_WAY_SIZE]);
+
 /* A living member that leaves; NULL = none does. */
 const struct node *resize_find_leaving(const struct membership *membership);
 

@@ -136,20 +136,19 @@ static bool need_no_resize(const struct migration_routes *routes, uint32_t parti
 	     !admin_reply_is_error(reply) &&
 	     resize_find_move(routes_members(routes), routes_owners(routes), 0, p, &move);
 	     p = move.partition + 1) {
-		const char *from = move.from ? move.from->name : "?";
-		const char *to = move.to ? move.to->name : "?";
+		char way[RESIZE_WAY_SIZE];
 
+		resize_describe_way(&move, way);
 		if (move.partition == partition)
-			admin_reply_error(reply, 409,
-					  "partition %u is on its way from %s to %s already",
-					  partition, from, to);
+			admin_reply_error(reply, 409, "partition %u is on its way %s already",
+					  partition, way);
 		else if (move.to &&
 			 rebalance_driver_has_move(routes->rebalancer, move.partition, move.to->id))
 			admin_reply_error(
 				reply, 409,
 				"the cluster is being rebalanced, and partition %u is on its way "
-				"from %s to %s: wait until that is done (see godwitctl migrations)",
-				move.partition, from, to);
+				"%s: wait until that is done (see godwitctl migrations)",
+				move.partition, way);
 	}
 	return !admin_reply_is_error(reply);
 }

@@ -122,6 +122,27 @@ static void a_source_that_still_waits_is_named_too(void)
 	fixture_fini(&f);
 }
 
+static void a_target_that_the_table_names_already_has_a_source(void)
+{
+	struct node b = unit_member("b");
+	struct cluster_table *owners;
+	struct fixture f;
+
+	fixture_init(&f);
+	partition_set_add(&b.importing_partitions, 17);
+	hear(&f, &b);
+	owners = cluster_table_create(64);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(owners);
+	owners->entries[17].owner.id = b.id;
+	CU_ASSERT_EQUAL(resize_check(f.membership, owners, 0, NULL, f.error, sizeof(f.error)), -EBUSY);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.error, "partition 17 is on its way to b: "));
+	owners->entries[17].backups[0].id = node_id_of_name("a");
+	CU_ASSERT_EQUAL(resize_check(f.membership, owners, 0, NULL, f.error, sizeof(f.error)), -EBUSY);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.error, "partition 17 is on its way from a to b: "));
+	free(owners);
+	fixture_fini(&f);
+}
+
 static void what_the_dead_announced_stands_in_nobodys_way(void)
 {
 	struct node self = unit_member("a"), b = unit_member("b");
@@ -184,6 +205,7 @@ int main(void)
 		UNIT_TEST(a_quiet_cluster_may_change),
 		UNIT_TEST(a_partition_on_its_way_is_named_with_both_ends),
 		UNIT_TEST(a_source_that_still_waits_is_named_too),
+		UNIT_TEST(a_target_that_the_table_names_already_has_a_source),
 		UNIT_TEST(what_the_dead_announced_stands_in_nobodys_way),
 		UNIT_TEST(one_that_leaves_is_named),
 		UNIT_TEST(one_that_stopped_is_found_until_it_is_back),
