@@ -57,6 +57,13 @@ bool cluster_is_lost(const struct cluster *cluster, uint32_t partition);
 void cluster_note_hand_over(struct cluster *cluster, uint32_t partition, bool is_under_way);
 #define CLUSTER_HAND_OVER_MS 1000u
 
+/* The replica manager notes here whether this node is about to serve the partition from a copy in
+ * its memory, after a hand-over or in a failover.
+ */
+void cluster_note_takeover(struct cluster *cluster, uint32_t partition, bool is_under_way);
+
+bool cluster_is_taking_over(const struct cluster *cluster, uint32_t partition);
+
 /* Whether this node is a cache that must discard all its items, because most voters have lost their
  * state and have begun a new era. The node serves nothing until the replica manager has given up
  * the items and has called cluster_note_stale_dropped().

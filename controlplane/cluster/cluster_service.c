@@ -130,6 +130,20 @@ void cluster_note_hand_over(struct cluster *cluster, uint32_t partition, bool is
 	*ends_ms = is_under_way ? *ends_ms ?: cluster_now(cluster) + CLUSTER_HAND_OVER_MS : 0;
 }
 
+void cluster_note_takeover(struct cluster *cluster, uint32_t partition, bool is_under_way)
+{
+	if (is_under_way)
+		partition_set_add(&cluster->taking_over, partition);
+	else
+		partition_set_remove(&cluster->taking_over, partition);
+}
+
+bool cluster_is_taking_over(const struct cluster *cluster, uint32_t partition)
+{
+	return partition_set_has(&cluster->taking_over, partition) ||
+	       cluster_now(cluster) < cluster->hand_over_ends_ms[partition];
+}
+
 void cluster_withhold(struct cluster *cluster, uint32_t partition)
 {
 	partition_set_add(&cluster->unreported, partition);

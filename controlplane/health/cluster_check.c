@@ -229,7 +229,7 @@ static void check_awaited(struct findings *f)
 	const struct cluster_table *owners = cluster_owners(f->cluster);
 
 	for (uint32_t p = 0; p < owners->partition_count; p++) {
-		const struct member *holder = recovery_is_lost_here(f->cluster, p)
+		const struct member *holder = recovery_lacks_items(f->cluster, p)
 						       ? recovery_find_possible_holder(f->cluster, p)
 						       : NULL;
 		const struct member *untold = recovery_find_awaited_offer(f->cluster, p);
@@ -251,7 +251,9 @@ static void check_awaited(struct findings *f)
 	}
 }
 
-/* Only the owner knows which partitions wait, and for whom. */
+/* Only the owner knows which partitions wait, and for whom. A node also calls itself restoring
+ * until its first lease, even if it owns nothing.
+ */
 static void check_restoring(struct findings *f)
 {
 	const struct membership *membership = cluster_members(f->cluster);
@@ -266,7 +268,8 @@ static void check_restoring(struct findings *f)
 	for (uint32_t i = 1; is_file_away && i < membership_index_end(membership); i++) {
 		const struct member *member = cluster_check_living(f, i);
 
-		if (member && member->node.health.troubles & NODE_TROUBLE_RESTORING)
+		if (member && member->node.health.troubles & NODE_TROUBLE_RESTORING &&
+		    cluster_table_count_owned(cluster_owners(f->cluster), member->node.id) > 0)
 			cluster_check_found(f, "awaited",
 					    "%s does not serve all its partitions yet, and may be "
 					    "waiting for the snapshot of a member that is away: "

@@ -330,9 +330,8 @@ bool work_watch_progress(const struct cluster *cluster, struct work_progress *pr
 	const uint64_t total = UINT64_C(1000) * (work->copies_done + watch->tally.copies_due);
 	const uint64_t done = MIN(work->done_permille, total);
 	const uint64_t ms = watch->looked_ms - oldest->at_ms;
-	const uint64_t lately = ms >= WORK_WATCH_INTERVAL_MS
-					? work->done_permille - oldest->done_permille
-					: 0;
+	const uint64_t lately =
+		ms >= WORK_WATCH_INTERVAL_MS ? work->done_permille - oldest->done_permille : 0;
 
 	*progress = (struct work_progress){
 		.kind = kinds[work->purpose],

@@ -594,7 +594,7 @@ static bool may_offer(const struct cluster *cluster)
 	return recovery_find_unsaved(cluster) != NULL;
 }
 
-/* Whether this node has snapshots and may own partitions that it does not hold, which it announces
+/* Whether this node has snapshots and may own partitions without their items, which it announces
  * as NODE_TROUBLE_RESTORING. It assumes so until its first lease.
  */
 static bool may_lack_data(const struct cluster *cluster)
@@ -602,7 +602,7 @@ static bool may_lack_data(const struct cluster *cluster)
 	if (!cluster_config_of(cluster)->has_snapshots)
 		return false;
 	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
-		if (recovery_is_lost_here(cluster, p))
+		if (recovery_lacks_items(cluster, p))
 			return true;
 	}
 	return !cluster_has_had_lease(cluster);

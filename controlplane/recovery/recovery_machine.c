@@ -108,6 +108,12 @@ bool recovery_is_lost_here(const struct cluster *cluster, uint32_t partition)
 	       recovery_stage(cluster, partition) != RECOVERY_TAKING;
 }
 
+bool recovery_lacks_items(const struct cluster *cluster, uint32_t partition)
+{
+	return recovery_is_lost_here(cluster, partition) &&
+	       !cluster_is_taking_over(cluster, partition);
+}
+
 void recovery_hold(struct cluster *cluster, uint32_t partition, bool is_held)
 {
 	struct recovery_partition *state = recovery_at(cluster, partition);

@@ -47,6 +47,11 @@ bool recovery_is_under_way(const struct cluster *cluster);
 /* Whether the table names this node as the owner, although it has no items of the partition and is not taking it. */
 bool recovery_is_lost_here(const struct cluster *cluster, uint32_t partition);
 
+/* Works like recovery_is_lost_here(), for reports. It leaves out a partition whose items this node
+ * has in memory, and is about to serve.
+ */
+bool recovery_lacks_items(const struct cluster *cluster, uint32_t partition);
+
 /* Notes whether this node has the partition's items as its owner. The routes follow at the next publication. */
 void recovery_hold(struct cluster *cluster, uint32_t partition, bool is_held);
 

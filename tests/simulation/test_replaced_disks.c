@@ -58,13 +58,13 @@ RESTART_SCENE(a_store_saves_on_each_replaced_disk, .copies = 2, .node_count = 3)
 	replace_disks_in_turn(sim);
 }
 
-/* The table names a new owner before it holds the partition. A report of its health at that moment
- * says that it is restoring, and stands until the next report.
+/* The table names a new owner before it holds the partition. A member of release 0.7.0 may say at
+ * that moment that it is restoring.
  */
 RESTART_SCENE(the_check_waits_for_a_member_that_seems_to_restore, .copies = 2, .node_count = 3)
 {
 	struct cluster *cluster;
-	struct node_health health;
+	struct node self;
 
 	save_rarely(sim, 3600000);
 	stop_and_replace_disk(sim, 1);
@@ -72,9 +72,9 @@ RESTART_SCENE(the_check_waits_for_a_member_that_seems_to_restore, .copies = 2, .
 	cluster = sim->servers[1].node->cluster;
 	RUN_UNTIL(sim, 30000, !serves_nothing(sim, 1));
 	RUN_UNTIL(sim, 30000, owns_what_it_lacks(cluster));
-	health = cluster_self(cluster)->health;
-	recovery_announce_health(cluster, &health);
-	CU_ASSERT(cluster_self(cluster)->health.troubles & NODE_TROUBLE_RESTORING);
+	self = *cluster_self(cluster);
+	self.health.troubles |= NODE_TROUBLE_RESTORING;
+	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 	RUN_UNTIL(sim, 30000, may_stop_next(sim));
 	CU_ASSERT(has_filed_its_partitions(sim, 1));
 }

@@ -286,6 +286,9 @@ static void run_one(struct replica_manager *manager, struct replica *replica)
 	spare_room_count(manager, replica);
 	cluster_note_hand_over(manager->options.cluster, replica->partition,
 			       is_in_hand_over(replica));
+	cluster_note_takeover(manager->options.cluster, replica->partition,
+			      replica_is(replica, MANAGER_CLAIMING) ||
+				      replica_is(replica, MANAGER_PROMOTING));
 	plan_run(manager, replica);
 }
 
