@@ -156,7 +156,7 @@ owns() {
 # are small, slow or without users on purpose, so the advice on those is left out too. So is that of the last release on its reserve,
 # and what a case names in EXPECTED_ADVICE.
 verdict() {
-	ctl "$1" cluster check "${@:2}" 2>&1 | grep -vE -e '^(survives|zone|memory) ' -e '^advice.* has outgrown its' \
+	ctl "$1" cluster check "${@:2}" 2>&1 | grep -vE -e '^(survives|zone|memory|progress) ' -e '^advice.* has outgrown its' \
 		-e '^advice.*( is open|items in clear|has no users|are saturated|limit for copies|no copy of any|this node reserves)' \
 		${EXPECTED_ADVICE:+-e "^advice.*$EXPECTED_ADVICE"}
 }

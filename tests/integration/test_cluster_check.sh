@@ -210,4 +210,34 @@ test_the_check_and_a_metric_say_how_many_failures_are_survived() {
 	expect_match "metric" "$(in_net b curl -s http://127.0.0.1:7780/metrics)" 'godwit_survivable_failures 0'
 }
 
+# follow_a_join COPIES [ARGUMENT...]: a fourth node joins, and takes its share in about six seconds.
+follow_a_join() {
+	local bytes=$((24000 * 1010 * $1 / 4))
+	NODE_DEFAULTS+=(--set cluster.copies="$1" --set storage.partitions=64 --set 'cluster.join=127.0.0.1:7800' "${@:2}")
+	net_create a
+	socket_node 1 --set cluster.join=none
+	ctl a cluster create >/dev/null
+	socket_node 2
+	socket_node 3
+	seq -f '{"key": "key:%g", "value": "'"$(printf %01000d 0)"'"}' 24000 | ctl a --timeout 20s import 2>"$WORK/output"
+	ctl a cluster check --strict --wait $((60 * TIME_FACTOR)) >"$WORK/output" 2>&1 || fail "the cluster has not formed"
+	sleep 2 # The members announce the size of their copies once a second.
+	socket_node 4 --set migration.total_rate="$1"M
+	ctl a --admin 127.0.0.4:7780 cluster check --strict --wait 2m >"$WORK/verdict" 2>"$WORK/wait.log" &
+	in_net a curl -s --retry 3 http://127.0.0.1:7780/metrics >"$WORK/metrics"
+	in_net a python3 "$TOP/tests/integration/join_progress.py" "$bytes" 1 2 3 4 >"$WORK/progress.log" 2>&1 || fail "the progress"
+	wait $! || fail "the check has not passed"
+	expect_equal "its verdict" "$(cat "$WORK/verdict")" "all is well"
+	expect_match "its other lines" "$(cat "$WORK/wait.log")" 'wait  +[0-9]+ partitions are on their way.*progress  +join of n4: '
+	expect_match "the metrics" "$(cat "$WORK/metrics")" 'godwit_problem\{kind="[a-z_]+"\} 1.*godwit_finding\{kind="[a-z_]+",weight="wait"\} 1'
+}
+
+test_every_member_shows_the_progress_of_a_join_with_replicas() {
+	follow_a_join 2
+}
+
+test_every_member_shows_the_progress_of_a_join_of_caches() {
+	follow_a_join 1 --set storage.mode=cache
+}
+
 run_tests

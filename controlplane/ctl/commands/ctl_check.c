@@ -280,7 +280,8 @@ static char *find_gist(const json_t *finding)
 {
 	char *gist, *to;
 
-	if (asprintf(&gist, "%s %s", cluster_view_weight(finding), json_text_at(finding, "text")) < 0)
+	if (asprintf(&gist, "%s %s", cluster_view_weight(finding), json_text_at(finding, "text")) <
+	    0)
 		return nullptr;
 	to = strchr(gist, ' ');
 	for (const char *from = to; *from;) {
@@ -363,8 +364,8 @@ static enum ctl_exit look(struct ctl *ctl, struct told *told, json_t **cluster)
 	if (code == CTL_OK)
 		free(failure);
 	/* A node that has refused with 503 has answered. An unreadable file also gives CTL_ERROR. */
-	return ctl->may_failure_pass &&
-			       (code == CTL_UNREACHABLE || (code == CTL_ERROR && ctl->has_admin_answered))
+	return ctl->may_failure_pass && (code == CTL_UNREACHABLE ||
+					 (code == CTL_ERROR && ctl->has_admin_answered))
 		       ? CTL_OK
 		       : code;
 }

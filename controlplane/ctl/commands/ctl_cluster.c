@@ -486,7 +486,7 @@ const struct command commands_cluster[] = {
 	  run_remove, COMMAND_CHANGES },
 	{ "cluster status", "", "show the cluster as this node sees it, and what is wrong", NULL,
 	  run_status, COMMAND_LOOKS },
-	{ "cluster check", "[--strict] [--wait TIME] [--accept-data-loss] [--accept-mixed-settings]",
+	{ "cluster check", "[--strict] [--wait TIME] [OPTION...]",
 	  "list problems and remedies; exit code 1 if there are any",
 	  "A finding is labelled problem, notice, or wait if it is ordinary work that ends by "
 	  "itself. A notice, such as too little memory to stop a node, gives exit code 1 only "

@@ -118,21 +118,22 @@ void cluster_view_progress(const json_t *cluster, FILE *out)
 	const json_t *progress = json_object_get(cluster, "progress");
 	const char *node = json_text_at(progress, "node");
 	const uint64_t left = json_integer_at(progress, "partitions_left");
+	const uint64_t eta_s = (json_integer_at(progress, "eta_ms") + 999) / 1000;
 	char done[TABLE_NUMBER_SIZE], all[TABLE_NUMBER_SIZE], rate[TABLE_NUMBER_SIZE];
-	char time[TABLE_NUMBER_SIZE], outlook[32 + TABLE_NUMBER_SIZE] = "";
+	char time[TABLE_NUMBER_SIZE], amounts[4 * TABLE_NUMBER_SIZE] = "";
 
 	if (!json_is_object(progress))
 		return;
-	if (json_is_integer(json_object_get(progress, "eta_ms")))
-		snprintf(outlook, sizeof(outlook), " and about %s",
-			 table_duration(time, (json_integer_at(progress, "eta_ms") + 999) / 1000 * 1000));
+	if (json_integer_at(progress, "bytes_expected") > 0)
+		snprintf(amounts, sizeof(amounts), "%s of %s at %s/s, ",
+			 table_bytes(done, json_number_at(progress, "bytes")),
+			 table_bytes(all, json_number_at(progress, "bytes_expected")),
+			 table_bytes(rate, json_number_at(progress, "bytes_per_s")));
 	paragraph_print_field(out, "progress", LABEL_WIDTH,
-			      "%s%s%s: %s of %s at %s/s, %" PRIu64 " partition%s%s left",
-			      json_text_at(progress, "kind"), node[0] ? " of " : "", node,
-			      table_bytes(done, json_number_at(progress, "bytes")),
-			      table_bytes(all, json_number_at(progress, "bytes_expected")),
-			      table_bytes(rate, json_number_at(progress, "bytes_per_s")), left,
-			      left == 1 ? "" : "s", outlook);
+			      "%s%s%s: %s%" PRIu64 " partition%s%s%s left",
+			      json_text_at(progress, "kind"), node[0] ? " of " : "", node, amounts,
+			      left, left == 1 ? "" : "s", eta_s > 0 ? " and about " : "",
+			      eta_s > 0 ? table_duration(time, 1000 * eta_s) : "");
 }
 
 void cluster_view_advice(const json_t *cluster, FILE *out)

@@ -205,6 +205,90 @@ static void check_waits_shortly_for_a_member_that_has_just_joined(void)
 	ctl_run_fini(&run);
 }
 
+#define MOVING(count, bytes)                                                                       \
+	"{\"problems\": [{\"kind\": \"rebalancing\", \"weight\": \"wait\", \"text\": \"" count     \
+	" move to n2\"}], \"progress\": {\"kind\": \"join\", \"node\": \"n2\", \"bytes\": " bytes  \
+	", \"bytes_expected\": 4096, \"bytes_per_s\": 1024, \"eta_ms\": 2500, "                    \
+	"\"partitions_left\": " count "}}"
+#define ANSWER(text, ...) { .request = "GET /v1/cluster", .status = 200, .reply = text, __VA_ARGS__ }
+/* A node of release 0.7.0 gives no weight. */
+#define NOTICE "{\"problems\": [{\"kind\": \"k\", \"text\": \"n1 is late\", \"notice\": true}]}"
+
+static void a_wait_prints_each_change_once_and_ends_with_the_first_pass(void)
+{
+	static const struct fake_step steps[] = {
+		{ .request = "GET /v1/cluster",
+		  .status = 503,
+		  .reply = "{\"error\": {\"message\": \"it starts\", \"phase\": \"starting\"}}",
+		  .times = 3 },
+		ANSWER(MOVING("12", "0"), .times = 3),
+		ANSWER(MOVING("9", "1024"), .times = 30),
+		ANSWER(NOTICE, .times = 2),
+		ANSWER("{\"problems\": [], \"progress\": null}"),
+		ALL_SECURITY,
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("cluster", "check", "--strict", "--wait", "10m"));
+	CU_ASSERT_EQUAL(run.code, CTL_OK);
+	CU_ASSERT_STRING_EQUAL(run.out, "all is well\n");
+	CU_ASSERT_STRING_EQUAL(strstr(run.err, " answered") ?: "",
+			       " answered 503: it starts\n"
+			       "wait        12 move to n2\n"
+			       "progress    join of n2: 1.0 KiB of 4.0 KiB at 1.0 KiB/s, 9 partitions "
+			       "and about 3s left\n"
+			       "notice      n1 is late\n");
+	ctl_run_fini(&run);
+	ctl_run_steps(&run, steps,
+		      CTL_WORDS("cluster", "check", "--wait=10m", "--strict", "--wide", "-ojson"));
+	CU_ASSERT_STRING_EQUAL(run.out, "[]\n");
+	ctl_run_fini(&run);
+}
+
+static void a_wait_that_is_over_says_what_is_still_wrong(void)
+{
+	static const struct fake_step notice[] = { ANSWER(NOTICE), ALL_SECURITY, { 0 } };
+	static const struct fake_step gone[] = { ANSWER(SICK, .answer = FAKE_GONE), { 0 } };
+	struct ctl_run run;
+
+	ctl_run_steps(&run, notice, CTL_WORDS("cluster", "check", "--wait", "10m"));
+	CU_ASSERT_EQUAL(run.code, CTL_OK);
+	CU_ASSERT_EQUAL(run.paused_ms, 0);
+	ctl_run_fini(&run);
+	ctl_run_steps(&run, notice, CTL_WORDS("cluster", "check", "--strict", "--wait", "0"));
+	CU_ASSERT_EQUAL(run.code, CTL_NO);
+	CU_ASSERT_STRING_EQUAL(run.out, "notice      n1 is late\n");
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "still fails"));
+	ctl_run_fini(&run);
+	ctl_run_steps(&run, gone, CTL_WORDS("cluster", "check", "--wait", "20s"));
+	CU_ASSERT_EQUAL(run.code, CTL_UNREACHABLE);
+	CU_ASSERT(run.paused_ms >= 20000 && run.paused_ms <= 20200);
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "does not answer after 20s"));
+	ctl_run_fini(&run);
+}
+
+static void a_wait_ends_at_once_at_a_refusal_or_a_bad_time(void)
+{
+	static const struct fake_step refused[] = {
+		{ .request = "GET /v1/cluster", .status = 401, .reply = "{}" },
+		{ 0 },
+	};
+	static const char *const times[] = { nullptr, "soon", "-1", "--strict" };
+	struct ctl_run run;
+
+	ctl_run_steps(&run, refused, CTL_WORDS("cluster", "check", "--wait", "1s"));
+	CU_ASSERT_EQUAL(run.code, CTL_ERROR);
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "--token-file"));
+	ctl_run_fini(&run);
+	for (size_t i = 0; i < sizeof(times) / sizeof(times[0]); i++) {
+		ctl_run_steps(&run, nothing, CTL_WORDS("cluster", "check", "--wait", times[i]));
+		CU_ASSERT_EQUAL(run.code, CTL_USAGE);
+		CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "--wait needs a time"));
+		ctl_run_fini(&run);
+	}
+}
+
 static void a_claim_returns_when_the_partition_is_served(void)
 {
 	static const struct fake_step steps[] = {
@@ -906,6 +990,9 @@ int main(void)
 		UNIT_TEST(remove_and_reload_keys_send_what_they_say),
 		UNIT_TEST(a_claim_is_sent_only_by_someone_who_accepts_the_loss),
 		UNIT_TEST(check_tells_every_reader_all_and_advice_fails_nothing),
+		UNIT_TEST(a_wait_prints_each_change_once_and_ends_with_the_first_pass),
+		UNIT_TEST(a_wait_that_is_over_says_what_is_still_wrong),
+		UNIT_TEST(a_wait_ends_at_once_at_a_refusal_or_a_bad_time),
 		UNIT_TEST(check_waits_shortly_for_a_member_that_has_just_joined),
 		UNIT_TEST(a_claim_returns_when_the_partition_is_served),
 		UNIT_TEST(a_claim_waits_as_long_as_the_node_says),
