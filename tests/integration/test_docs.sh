@@ -113,7 +113,7 @@ test_the_page_about_production() {
 	wait_until 60 both_survivors_hold 200.0K
 	TMPDIR=$WORK ctl a playground add >/dev/null
 	wait_until 60 ctl a cluster remove b >"$WORK/output" 2>&1
-	wait_until 60 ctl a cluster check --strict >"$WORK/output" 2>&1
+	ctl a cluster check --strict --wait $((60 * TIME_FACTOR)) >"$WORK/output" 2>&1 || fail "the check"
 	expect_equal "items after the machine was replaced" "$(ctl a count)" 200000
 }
 

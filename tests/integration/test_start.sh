@@ -54,6 +54,11 @@ as_admin() {
 	"$AT" admin "godwitctl $*"
 }
 
+# expect_well [OPTION...]: waits until the strict check passes.
+expect_well() {
+	as_admin "$@" cluster check --strict --wait $((60 * TIME_FACTOR)) >"$WORK/output" 2>&1 || fail "the check"
+}
+
 owns_nothing() {
 	[ "$(as_admin nodes | awk -v name="$1" '$1 == name { print $4 }')" = 0 ]
 }
@@ -86,6 +91,9 @@ test_the_first_page_leads_to_a_cluster_that_survives_a_machine() {
 	form_the_first_cluster
 	wait_until 30 has_shares "85 85 86" as_admin
 	run_an_application
+	as_admin secure init other 10.0.0.1 >"$WORK/output"
+	expect_equal "exit code of a wait with another CA" \
+		"$(code_of timeout 30 "$AT" admin 'godwitctl --ca-file other/ca.pem cluster check --wait 1h')" 3
 	seq -f '{"key": "key:%g", "value": "v"}' 1000 | as_admin --timeout 10s import 2>"$WORK/load.log"
 
 	switch_off a
@@ -102,6 +110,18 @@ test_the_first_page_leads_to_a_cluster_that_survives_a_machine() {
 	expect_equal "what was written while it was off" "$(as_admin --server 10.0.0.1 get greeting)" again
 }
 
+# The shell is a plain one, because that of at_machine has pipefail.
+test_put_fails_and_installs_nothing_if_a_file_is_missing() {
+	local put
+	put="ssh() { tar -t >>installed; }; $(sed -n '/^put() {/,/^}/ { s/--group=godwit//; p; }' "$TOP/docs/start.md"); put 'a b'"
+	install -D /dev/null "$WORK/secrets/node.pem"
+	! env -C "$WORK" bash -c "$put node.pem node.key" 2>"$WORK/output" || fail "it has succeeded"
+	expect_match "its message" "$(cat "$WORK/output")" node.key
+	[ ! -e "$WORK/installed" ] || fail "it has installed a part of the files"
+	env -C "$WORK" bash -c "$put node.pem"
+	expect_equal "the installed files" "$(xargs <"$WORK/installed")" "node.pem node.pem"
+}
+
 # `make vm-test` follows the section on a bound card.
 test_the_guide_to_the_bypass_loses_no_request() {
 	local machine
@@ -113,7 +133,7 @@ test_the_guide_to_the_bypass_loses_no_request() {
 	follow bypass.md 'Switch to'
 	for machine in b c; do
 		"$AT" $machine 'systemctl restart godwitd'
-		wait_until 60 as_admin --admin "10.0.0.${NUMBERS[$machine]}:7781" cluster check --strict >"$WORK/output"
+		expect_well --admin "10.0.0.${NUMBERS[$machine]}:7781"
 	done
 	follow bypass.md 'Migrate under load'
 	expect_all_followed bypass.md
@@ -298,7 +318,7 @@ test_the_same_cluster_goes_through_production_and_operations() {
 	follow operations.md 'Replace a dead host'
 	server_create e
 	follow operations.md 'Add or remove'
-	wait_until 60 "$AT" admin 'godwitctl cluster check --strict' >"$WORK/output" 2>&1
+	expect_well
 	server_create spare
 	cp "$secrets/ca.pem" "$WORK/both.pem"
 	follow operations.md 'More memory|More workers|Back up|Restore|Change a password|Renew|Replace the CA'
@@ -326,7 +346,7 @@ form_a_cluster_without_slots() {
 
 # expect_slots true|false: waits until all is well.
 expect_slots() {
-	wait_until 60 "$AT" admin 'godwitctl cluster check --strict' >"$WORK/output" 2>&1
+	expect_well
 	expect_match "the kind of cluster" "$("$AT" admin 'godwitctl -o json cluster status')" "\"slots\": $1"
 }
 
@@ -420,7 +440,7 @@ test_without_bootstrap_the_messages_lead_to_it() {
 	expect_equal "health" "$(health a)" 503
 	node_kill a
 	node_start a --set cluster.bootstrap=on --set cluster.probe_ms=100
-	wait_until 10 ctl a cluster check >/dev/null
+	ctl a cluster check --wait $((10 * TIME_FACTOR)) >"$WORK/output" 2>&1 || fail "the check"
 	expect_equal "health" "$(health a)" 200
 	expect_match "its data address is found" "$(in_net a "$GODWITCTL" --timeout 10s ping)" '^127.0.0.2:7700 answers'
 	node_kill a
