@@ -107,6 +107,8 @@ tests:
     input_series:
       - {series: 'godwit_problem{kind="copies_missing",job="godwit",instance="bad"}', values: 1+0x60}
       - {series: 'godwit_problem{kind="copies_missing",job="godwit",instance="good"}', values: _x38 1+0x20}
+      - {series: 'godwit_problem{kind="copies_missing",job="godwit",instance="working"}', values: 1+0x60}
+      - {series: 'godwit_finding{kind="copies_missing",weight="wait",job="godwit",instance="working"}', values: 1+0x60}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 40m
@@ -229,7 +231,11 @@ tests:
     input_series:
       - {series: 'godwit_problem{kind="member_dead",job="godwit",instance="bad"}', values: 1+0x60}
       - {series: 'godwit_problem{kind="member_dead",job="godwit",instance="good"}', values: 1 stale}
+      - {series: 'godwit_problem{kind="no_share",job="godwit",instance="working"}', values: 1+0x60}
+      - {series: 'godwit_finding{kind="no_share",weight="wait",job="godwit",instance="working"}', values: 1+0x60}
+      - {series: 'godwit_problem{kind="rebalancing",job="godwit",instance="bad"}', values: 1+0x60}
+      - {series: 'godwit_finding{kind="rebalancing",weight="problem",job="godwit",instance="bad"}', values: 1+0x60}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 40m
-        exp_samples: [{labels: '{alertname="GodwitClusterProblem",instance="bad"}', value: 1}]
+        exp_samples: [{labels: '{alertname="GodwitClusterProblem",instance="bad"}', value: 2}]

@@ -4,6 +4,7 @@
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -14,6 +15,7 @@ from browser import Browser
 REAL = "http://127.0.0.1:7780/"
 PLAYED = "http://127.0.0.1:8080/"
 PICTURES = pathlib.Path(os.environ.get("PICTURES", "."))
+AS_IF_SLOW = "answer.past.forEach((job) => job.took_ms = 11000)"
 CELL = "document.querySelector('#p{}')"
 
 
@@ -35,7 +37,7 @@ def owner_of(browser, partition):
 
 def look_is_sound(browser):
     """Nothing sticks out of the page, and the console is empty."""
-    expect("width of the page", browser.run("document.documentElement.scrollWidth <= innerWidth"), True)
+    expect("width of the page", browser.run("document.documentElement.scrollWidth <= document.documentElement.clientWidth"), True)
     expect("complaints of the console", browser.complaints, [])
 
 
@@ -48,8 +50,8 @@ def moves(browser):
     text, colour = owner_of(browser, 5)
     expect("partition 5", text, "Partition 5 belongs to a")
     order("v1/migrations", {"partition": 5, "node": "c"})
-    browser.wait(f"{CELL.format(5)}.classList.contains('moving') && document.querySelector('#moves progress')?.value > 0.3")
-    expect("move", browser.run("document.querySelector('#moves li').innerText.replace(/\\s+/g, ' ').slice(0, 15)"), "Partition 5 a →")
+    browser.wait(f"{CELL.format(5)}.classList.contains('moving') && parseInt({CELL.format(5)}.style.getPropertyValue('--done')) > 30")
+    wait_for_text(browser, "#moves-quick", "^1 partition is being copied")
     # The page learns the new owner before it learns that the job has ended.
     browser.run("window.realFetch = fetch, fetch = (path, how) => path === 'v1/migrations' ? Promise.reject() : realFetch(path, how), 0")
     for width, theme in ((1280, "light"), (1280, "dark"), (375, "light")):
@@ -60,8 +62,9 @@ def moves(browser):
     browser.wait(f"{CELL.format(5)}.ariaLabel === 'Partition 5 belongs to c'", 30)
     browser.run("fetch = realFetch, 0")
     assert owner_of(browser, 5)[1] != colour, f"partition 5 still has the colour {colour}"
-    browser.wait("document.querySelector('#past li')?.innerText.includes('Partition 5')")
     browser.wait("document.querySelector('#news').textContent.includes('The migration of partition 5 has ended')")
+    change_answers(browser, "v1/migrations", AS_IF_SLOW)
+    wait_for_text(browser, "#past li", "^Partition 5 a →")
 
 
 def backups(browser):
@@ -83,6 +86,7 @@ ITEMS = "document.querySelector('#plots figure:last-child .value').textContent"
 # A backup that changes its place is there twice for a while.
 HAS_ALL_COPIES = "/with replicas 4[0-9][.][0-9]K/.test(document.querySelector('#plots').innerText)"
 ROWS = "[...document.querySelectorAll('#node-rows tr')].map((row) => row.innerText.replace(/\\s+/g, ' '))"
+PACE = "[0-9]+ % [0-9.]+ [KM]iB of [0-9.]+ MiB · [0-9.]+ [KM]iB/s · [0-9m ]+s left"
 LINKS = "[...document.querySelectorAll('#links a')].map((link) => link.href)"
 
 
@@ -114,8 +118,8 @@ def kill(browser, godwitctl):
     browser.run(f"window.seen = new Set(), setInterval(() => seen.add({ITEMS}), 20)")
 
     subprocess.run([godwitctl, "playground", "kill", "c"], check=True)
-    browser.wait(f"{ROWS}[2] === 'c c dead 0 – – –'", 60)
-    browser.wait("document.querySelector('#moves li')?.innerText.includes('new replica')")
+    browser.wait(f"{ROWS}[2] === 'c c dead 0 – – – –'", 60)
+    wait_for_text(browser, "#progress", f"^Replacing the copies of node c {PACE}$", 60)
     browser.wait("document.querySelector('#partitions .short')?.ariaLabel.includes('1 of 2 copies')")
     browser.wait("document.querySelector('#lacking').innerText === "
                  "`${document.querySelectorAll('#partitions .short').length} of 64 have fewer than 2 copies`")
@@ -138,10 +142,11 @@ def loss(browser, godwitctl):
     browser.resize(1280, 900)
     browser.open(REAL)
     browser.wait(f"{ITEMS} === '20.0K'")
+    change_answers(browser, "v1/migrations", AS_IF_SLOW)
     subprocess.run([godwitctl, "playground", "stop", "d"], check=True)
     browser.wait(f"{ROWS}.length === 3 && document.querySelector('#past .chip')?.textContent === 'd'")
     subprocess.run([godwitctl, "playground", "kill", "c"], check=True)
-    browser.wait(f"/^c c dead 2[12] – – –$/.test({ROWS}[2]) && document.querySelectorAll('#partitions .out').length > 20", 60)
+    browser.wait(f"/^c c dead 2[12] – – – –$/.test({ROWS}[2]) && document.querySelectorAll('#partitions .out').length > 20", 60)
     browser.wait(f"/without 2[12] partitions/.test(document.querySelector('#plots').innerText) && {ITEMS}.startsWith('13.')")
     browser.wait("/^2[12] of 64 are not served$/.test(document.querySelector('#lacking').innerText)")
     wait_for_text(browser, "#ownerless.bad dd", "^2[12] of 64 partitions$")
@@ -167,83 +172,101 @@ def outage(browser: Browser, godwitctl: str) -> None:
 
 WATCH_FOR_TROUBLE = ("window.seen = new Set(), "
                      "setInterval(() => document.querySelectorAll('.warn, .bad').forEach((one) => seen.add(one.innerText)), 20)")
-# The first partition is fenced in the next 'window.fenced' lists of partitions. That number falls with each list.
-FENCE = """window.realFetch = fetch, fetch = async (path, how) => {
-    if (path !== 'v1/partitions')
-        return realFetch(path, how);
-    const answer = await (await realFetch(path, how)).json();
-    if (window.fenced-- > 0)
-        answer.partitions[0].state = 'fenced';
-    return Response.json(answer);
-}, 0"""
 
 
-def hand_over(browser: Browser) -> None:
-    """A partition that one answer shows as fenced is being handed over. One that stays so is an outage."""
-    browser.open(PLAYED)
-    wait_for_text(browser, "#ownerless dd", "^0 of 64 partitions$")
-    browser.run(f"{WATCH_FOR_TROUBLE}, window.fenced = 1, {FENCE}")
-    browser.wait("window.fenced < -1")
-    expect("trouble that was shown", browser.run("[...seen].filter((text) => text.includes('serve'))"), [])
-    browser.run("window.fenced = 1000")
-    wait_for_text(browser, "#verdict.bad", "^✕ 1 of 64 partitions is not served$")
-
-
-def work(browser: Browser, godwitctl: str) -> None:
-    """A node joins and leaves. The page shows work, and at no moment trouble."""
+def work(browser: Browser, godwitctl: str, bench: str) -> None:
+    """A node joins and leaves under load. The page shows one bar, and at no moment trouble."""
+    release = subprocess.check_output([godwitctl, "--version"], text=True).split()[1]
+    share = "document.querySelector('#progress progress').value"
     browser.open(REAL)
     wait_for_text(browser, "#verdict.good", "all is well", 60)
     browser.run(WATCH_FOR_TROUBLE)
-    subprocess.run([godwitctl, "playground", "add"], check=True)
-    wait_for_text(browser, "#verdict.work", "^↻ rebalancing, all partitions are served$")
-    wait_for_text(browser, "#problems", "^Work in progress [0-9]+ partitions are on their way")
-    take_pictures(browser, "join")
-    subprocess.run([godwitctl, "migrations", "total-rate", "none", "--admin", "127.0.0.4"], check=True)
-    wait_for_text(browser, "#verdict.good", "all is well", 90)
-    with subprocess.Popen([godwitctl, "--admin", "127.0.0.4", "cluster", "leave"]):
-        wait_for_text(browser, "#verdict.work", "^↻ a node is leaving, all partitions are served$")
-    wait_for_text(browser, "#verdict.good", "all is well", 60)
+    options = "--load 80k --keys 80k --value-size 1000 --workload b --rate 3000 --duration 300 --retries 20 --follow-map --quiet"
+    with subprocess.Popen([bench, *options.split()]) as sender:
+        try:
+            browser.wait(f"{ITEMS} === '80.0K'", 60)
+            wait_for_text(browser, "#node-rows tr", f"^a a alive {re.escape(release)} .* [1-9][0-9]* % [0-9.]+ MiB of 256 MiB$")
+            subprocess.run([godwitctl, "playground", "add"], check=True)
+            wait_for_text(browser, "#verdict.work", "^↻ node d is joining, all partitions are served$")
+            wait_for_text(browser, "#problems", f"^Work in progress .* Node d is joining {PACE}$")
+            browser.wait(f"{share} > 0.15", 60)
+            take_pictures(browser, "join")
+            subprocess.run([godwitctl, "migrations", "total-rate", "none", "--admin", "127.0.0.4"], check=True)
+            wait_for_text(browser, "#verdict.good", "all is well", 90)
+            with subprocess.Popen([godwitctl, "--admin", "127.0.0.4", "cluster", "leave"]):
+                wait_for_text(browser, "#verdict.work", "^↻ node d is leaving, all partitions are served$")
+                wait_for_text(browser, "#progress", f"^Node d is leaving {PACE}$")
+            wait_for_text(browser, "#verdict.good", "all is well", 60)
+        finally:
+            sender.terminate()
+    browser.wait("document.querySelector('#problems').hidden")
     expect("trouble that was shown", browser.run("[...seen]"), [])
     wait_for_text(browser, "#failures dd", "^0 so far$")
 
 
-def expect_work_to_become_a_problem(browser: Browser, script: str) -> None:
-    """The page first shows a rebalance as work. 'script' then lets more than a minute of the page's time pass."""
+def change_answers(browser: Browser, path: str, change: str) -> None:
+    """From now on the statement 'change' alters each 'answer' that the page gets for 'path'."""
+    browser.run(f"""window.realFetch ??= fetch, fetch = async (path, how) => {{
+        const reply = await realFetch(path, how);
+        if (path !== '{path}')
+            return reply;
+        const answer = await reply.json();
+        {change};
+        return Response.json(answer);
+    }}, 0""")
+
+
+def weights(browser: Browser) -> None:
+    """The node's weight decides whether a finding is work or trouble, whatever its kind."""
     browser.open(PLAYED)
-    wait_for_text(browser, "#verdict.work", "rebalancing")
-    browser.run(script)
-    wait_for_text(browser, "#verdict.warn", "^! 1 problem")
-    wait_for_text(browser, "#problems-title", "What needs attention")
+    for kind, weight, tone, verdict, title in (("rebalancing", "problem", "warn", "! 1 problem", "What needs attention"),
+                                               ("unheard_of", "wait", "work", "↻ work in progress", "Work in progress"),
+                                               ("leaving", "notice", "warn", "! 1 notice", "What needs attention")):
+        change_answers(browser, "v1/cluster", f"answer.problems = [{json.dumps({'kind': kind, 'weight': weight, 'text': kind})}]")
+        wait_for_text(browser, f"#verdict.{tone}", f"^{verdict}")
+        wait_for_text(browser, "#problems", f"^{title} {kind}$")
+    change_answers(browser, "v1/cluster", "answer.problems = [{ kind: 'unserved', weight: 'problem', text: 'one is not served' }]")
+    wait_for_text(browser, "#problem-list > .bad", "one is not served")
+    change_answers(browser, "v1/partitions", "answer.partitions[0].state = 'fenced'")
+    wait_for_text(browser, "#verdict.bad", "^✕ 1 of 64 partitions is not served$")
 
 
-def stalled_work(browser: Browser) -> None:
-    """Partitions wait for their turn, and none moves. After a minute that is a problem."""
-    expect_work_to_become_a_problem(browser, "window.realNow = Date.now, Date.now = () => realNow() + 61000, 0")
-
-
-# The only migration copies a part of its partition, fails, and begins again. Each answer takes 10 s of the page's time.
-RETRY = """window.realFetch = fetch, window.realNow = Date.now, window.turn = 0, Date.now = () => realNow() + 10000 * turn,
-fetch = async (path, how) => {
-    if (path !== 'v1/migrations')
-        return realFetch(path, how);
-    const answer = await (await realFetch(path, how)).json();
-    turn += turn < 12;
-    answer.jobs = [{ ...answer.jobs[0], partition: 1, job: String(turn >> 1), bytes: 1000 + turn % 2, bytes_expected: 9000 }];
-    return Response.json(answer);
-}, 0"""
-
-
-def failing_work(browser: Browser) -> None:
-    """A migration that fails again and again makes no progress."""
-    expect_work_to_become_a_problem(browser, RETRY)
-
-
-def unserved_without_a_list(browser: Browser) -> None:
-    """The check says that a partition is not served. An old list of partitions does not overrule it."""
+def slow_moves(browser: Browser) -> None:
+    """Of four migrations, one is slow, one is in doubt and one is at its second attempt. Only those get rows."""
     browser.open(PLAYED)
+    wait_for_text(browser, "#moves-quick", "^4 partitions are being copied")
+    expect("rows", browser.run("document.querySelectorAll('#moves li').length"), 0)
+    wait_for_text(browser, "#past li:only-child", "^Partition 10 .* stayed: the target is out of memory")
+    change_answers(browser, "v1/migrations", "answer.jobs[1].running_ms = 10001, answer.jobs[2].in_doubt = true, answer.jobs[3].attempt = 2")
+    wait_for_text(browser, "#moves", "^Partition 16 .* left Partition 32 .* left Partition 48 .* left$")
+    wait_for_text(browser, "#moves-quick", "^1 other partition is being copied")
+    take_pictures(browser, "slow")
+    browser.resize(375, 900)
+    expect("the nodes fit a phone", browser.run("((box) => box.scrollWidth <= box.clientWidth)(document.querySelector('.members .scroll'))"), True)
+
+
+def empty_join(browser: Browser) -> None:
+    """A node with a long name joins a cluster without items, so there is no size and no time to show."""
+    progress = {"kind": "join", "node": "<i>" + "n" * 60, "bytes": 0, "bytes_expected": 0, "bytes_per_s": 0, "eta_ms": None, "partitions_left": 1}
+    browser.open(PLAYED)
+    change_answers(browser, "v1/cluster", f"answer.progress = {json.dumps(progress)}, answer.problems = [{{ weight: 'wait', text: 'moving' }}]")
+    wait_for_text(browser, "#progress", "^Node <i>n+ is joining 0 % 1 partition to go$")
+    take_pictures(browser, "empty-join")
+
+
+def removed_secret(browser: Browser, godwitctl: str, secrets: str) -> None:
+    """The secret of the user app is removed while a client uses it."""
+    browser.open(REAL)
+    browser.run(f"sessionStorage.setItem('godwit-token', {json.dumps(pathlib.Path(secrets, 'admin.secret').read_text().strip())})")
+    browser.open(REAL)
     wait_for_text(browser, "#verdict.good", "all is well")
-    browser.run("window.realFetch = fetch, fetch = (path, how) => path === 'v1/partitions' ? Promise.reject() : realFetch(path, how), 0")
-    wait_for_text(browser, "#problem-list > .bad", "is not served")
+    wait_for_text(browser, "#plots .value", "^[1-9][0-9][0-9]")
+    browser.complaints.clear()
+    subprocess.run([godwitctl, "user", "remove", f"{secrets}/users", "app"], check=True)
+    wait_for_text(browser, "#failures.bad dd", "^[1-9][0-9.]*K? so far, now [0-9.K]+ a second$")
+    wait_for_text(browser, "#verdict.bad", "^✕ many requests fail")
+    wait_for_text(browser, "#problem-list > .bad", "^clients whose secret or user was removed are denied at ")
+    take_pictures(browser, "removed-secret")
 
 
 def full_store(browser: Browser, bench: str) -> None:
@@ -340,9 +363,10 @@ def playground_moves(browser, godwitctl):
         # Without transitions, the bars are as long as their numbers say.
         calm = {"prefers-color-scheme": "light", "prefers-reduced-motion": "reduce"}
         browser.send("Emulation.setEmulatedMedia", features=[{"name": name, "value": value} for name, value in calm.items()])
-        # A busy machine may miss the moment that the picture wants, so the test is content with the list of the latest moves.
-        browser.wait("[...document.querySelectorAll('#moves progress')].filter(({ value }) => value > 0.45 && value < 0.9).length === 3"
-                     if os.environ.get("IS_FOR_README") else "document.querySelectorAll('#past li').length > 0")
+        # A busy machine may miss the moment that the picture wants, so the test is content with the news of a move.
+        browser.wait("[...document.querySelectorAll('.moving')].map(({ style }) => parseInt(style.getPropertyValue('--done')))"
+                     ".filter((done) => done > 45 && done < 90).length === 3"
+                     if os.environ.get("IS_FOR_README") else "document.querySelector('#news').textContent.includes('migrat')")
         browser.picture(PICTURES / "status-page-readme.png", is_whole=False)
         wait_for_text(browser, "#plots figure:nth-child(2)", "[0-9] [µm]s p50 [0-9.]+ [µm]s all nodes")
         wait_for_text(browser, "#plots figure:nth-child(3)", "100 % all nodes")

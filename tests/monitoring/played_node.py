@@ -3,7 +3,6 @@
 """Plays a node's admin address, for looks at the status page that real nodes do not give at will: many nodes, odd names, trouble.
 
     played_node.py PORT [--nodes N] [--partitions N] [--name NAME] [--moves N] [--problem TEXT] [--token TOKEN] [--loads N]
-                   [--problem-kind KIND]
                         [--listen 'HTTP HTTPS BUS']... [--balancer]
 
 It takes the page itself from the real node at 127.0.0.1:7780, which may be stopped afterwards. Then open http://127.0.0.1:PORT/.
@@ -66,7 +65,7 @@ class Cluster:
         return {"cluster": {"name": "production", "phase": "member", "alive": len(self.names), "map_version": str(up_ms() // 1000)},
                 "survives": {"failures": 0, "text": "each key has one copy"},
                 "node": {"name": self.names[0]},
-                "problems": [{"kind": self.options.problem_kind, "text": text} for text in self.options.problem]}
+                "problems": [{"kind": "x", "weight": "problem", "text": text} for text in self.options.problem], "progress": None}
 
     def addresses(self, i):
         """The HTTP, HTTPS and bus addresses of a node. Those of --listen belong to the second node and the following ones."""
@@ -86,7 +85,7 @@ class Cluster:
         nodes = [node | {"error": None, "allocated_bytes": 210000000, "limit_bytes": 1 << 30, "resident_bytes": 300000000,
                          "failovers": [{"from": self.names[0], "partitions": 3, "ms_ago": 90000}] if node["name"] == self.names[-1] else [],
                          "admin_listen": self.addresses(i)[0], "admin_tls_listen": self.addresses(i)[1],
-                         "uptime_ms": now_ms, "evicted": now_ms // 2, "failed": 0}
+                         "uptime_ms": now_ms, "evicted": now_ms // 2, "failed": 0, "release": "0.1.0", "busy_share": 0.41}
                  for i, node in enumerate(self.nodes()["nodes"])]
         return {"nodes": nodes, "cluster": {"items": sum(node["items"] for node in nodes), "partitions_uncounted": 0,
                                             "p50_us": 12.0, "p99_us": 47.0, "hit_ratio": 0.885, "nodes_unmeasured": []}}
@@ -192,7 +191,6 @@ def main():
     parser.add_argument("--name", default="cache-")
     parser.add_argument("--moves", type=int, default=0)
     parser.add_argument("--problem", action="append", default=[])
-    parser.add_argument("--problem-kind", default="x")
     parser.add_argument("--listen", action="append", default=[])
     parser.add_argument("--no-snapshots", action="store_true", help="snapshots are off, and the last node does not answer about them")
     parser.add_argument("--balancer", action="store_true", help="the nodes take turns to tell their history")

@@ -5,6 +5,10 @@
 . "$(dirname "$0")/../integration/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
 . "$TOP/tests/integration/cluster_lib.sh"
+# shellcheck source=tests/integration/copies_lib.sh
+. "$TOP/tests/integration/copies_lib.sh"
+# shellcheck source=tests/integration/production_lib.sh
+. "$TOP/tests/integration/production_lib.sh"
 LOOK=$TOP/tests/monitoring/look_at_page.py
 
 # look STORY [ARGUMENT...]: runs one story of look_at_page.py in network a. Pictures go to the build folder.
@@ -73,31 +77,33 @@ test_an_outage_is_red_and_has_one_notice() {
 
 test_a_join_and_a_leave_are_work_and_no_trouble() {
 	playground --set storage.partitions=256 --set migration.total_rate=1M
-	look work "$GODWITCTL"
+	look work "$GODWITCTL" "$BUILD/godwit-bench"
 }
 
-test_a_hand_over_is_no_outage() {
+test_the_node_decides_what_is_work_and_what_is_trouble() {
 	net_create a
 	played
-	look hand_over
+	look weights
 }
 
-test_work_that_stands_still_becomes_a_problem() {
+test_only_stuck_and_slow_partitions_get_rows() {
 	net_create a
-	played --moves 0 --problem '3 partitions wait for their turn' --problem-kind rebalancing
-	look stalled_work
+	played --moves 4
+	look slow_moves
 }
 
-test_work_that_keeps_failing_becomes_a_problem() {
+test_a_join_without_items_has_a_bar() {
 	net_create a
-	played --moves 1 --problem '1 partition is on its way' --problem-kind rebalancing
-	look failing_work
+	played
+	look empty_join
 }
 
-test_an_old_list_of_partitions_hides_no_outage() {
-	net_create a
-	played --problem '1 partition is not served' --problem-kind unserved
-	look unserved_without_a_list
+test_a_removed_secret_turns_the_page_red() {
+	production_form --set admin.listen=127.0.0.1:7780
+	ip netns exec "$(net_name hub)" "$BUILD/godwit-bench" --server 10.77.0.1 --admin 10.77.0.1:7781 --token-file "$WORK/secrets/app.secret" \
+		--follow-map --load 100 --rate 500 --duration 120 --quiet >"$WORK/load.log" 2>&1 &
+	echo $! >>"$WORK/pids"
+	look removed_secret "$GODWITCTL" "$WORK/secrets"
 }
 
 test_a_tile_counts_the_writes_that_a_full_store_refuses() {

@@ -16,7 +16,7 @@ function stateOf(member, isSilent) {
 }
 
 function createNode(member) {
-	const button = make("button", { type: "button", "aria-pressed": "false" }, chip(), make("span", {}, make("strong"), make("small")));
+	const button = make("button", { type: "button", "aria-pressed": "false" }, chip(), make("span", {}, make("strong"), " ", make("small"), " ", make("small", { class: "release" })));
 	button.addEventListener("click", () => {
 		grid.only = grid.only === member.name ? null : member.name;
 		draw();
@@ -24,13 +24,14 @@ function createNode(member) {
 	return make("tr", {}, make("th", { scope: "row" }, button), ...cells());
 }
 
-/** Partitions, items, operations, memory. */
-const cells = () => [make("td"), make("td"), make("td"), make("td", { class: "memory" }, make("span"), make("small"))];
+/** Partitions, items, operations, the busiest worker's load, memory. */
+const cells = () => [make("td"), make("td"), make("td"), make("td"), make("td", { class: "memory" }, make("span"), make("small"))];
 
 /** 'says' has the fields of an overview; without it there are no numbers. */
 function drawNumbers(row, partitions, says) {
-	const memory = row.cells[4];
-	[String(partitions), says ? count(says.items) : "–", says ? count(says.operations_per_s) : "–"].forEach((text, i) => write(row.cells[i + 1], text));
+	const memory = row.cells[5];
+	const figures = says ? [count(says.items), count(says.operations_per_s), percent(says.busy_share)] : ["–", "–", "–"];
+	[String(partitions), ...figures].forEach((text, i) => write(row.cells[i + 1], text));
 	write(memory.firstChild, says ? bytes(says.allocated_bytes) : "–");
 	write(memory.lastChild, says ? `of ${bytes(says.limit_bytes)}` : "");
 	mark(memory, { title: says?.resident_bytes ? `For items. With all else, ${bytes(says.resident_bytes)} are resident.` : null });
@@ -47,6 +48,7 @@ function drawNode(row, member) {
 	drawChip(button.querySelector(".chip"), member.name);
 	write(row.querySelector("strong"), member.name);
 	write(row.querySelector("small"), stateOf(member, isSilent));
+	write(row.querySelector(".release"), says?.release ?? "");
 	mark(row.querySelector("small"), { class: isSilent ? "warn" : STATES[member.state] ?? "" });
 	drawNumbers(row, member.partitions, says && { ...says, operations_per_s: operationsOf(says) });
 }
@@ -57,6 +59,7 @@ const isShown = (member) => !["left", "removed"].includes(member.state) || membe
 function drawSums(row, members) {
 	const sums = Object.fromEntries(["items", "allocated_bytes", "limit_bytes", "resident_bytes"].map((field) => [field, sumOf(field)]));
 	sums.operations_per_s = answering().reduce((sum, says) => sum + operationsOf(says), 0);
+	sums.busy_share = Math.max(0, ...answering().map((says) => says.busy_share));
 	drawNumbers(row, members.reduce((sum, member) => sum + member.partitions, 0), freshOverview() && sums);
 }
 

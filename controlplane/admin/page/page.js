@@ -60,6 +60,7 @@ function draw() {
 			drawMargin();
 			drawVoters();
 			drawProblems(isSilent);
+			drawProgress(shown.cluster.progress);
 		}
 		if (shown.status)
 			drawSelf();
@@ -125,16 +126,10 @@ function isMapNew() {
 		cluster.copies > 1 || grid.copies > 1 || shown.members.some((member) => member.importing + member.migrating > 0);
 }
 
-/**
- * A partition is fenced for some milliseconds of each hand-over, while its requests only wait. So it
- * is shown as fenced only if the answer before said so too, or if there was none.
- */
 function takePartitions(answer) {
-	const isNewlyFenced = ({ partition, state }) => state === "fenced" && grid.partitions[partition]?.isFenced === false;
-	grid.at = Date.now();
 	grid.version = answer.map_version;
 	grid.copies = answer.copies;
-	grid.partitions = answer.partitions.map((one) => ({ ...one, isFenced: one.state === "fenced", state: isNewlyFenced(one) ? "migrating" : one.state }));
+	grid.partitions = answer.partitions;
 }
 
 startPlots();

@@ -1,6 +1,6 @@
 // The partitions as a grid in the colours of their owners, which pours over to the next owner while one moves.
 
-const grid = { at: 0, version: null, copies: 1, partitions: [], jobs: new Map(), selected: -1, only: null, isFine: false };
+const grid = { version: null, copies: 1, partitions: [], jobs: new Map(), selected: -1, only: null, isFine: false };
 
 const WORDS = { owned: "is served", migrating: "is migrating", fenced: "is not served at present", lost: "is lost: its owner is dead or cut off" };
 const isOut = (partition) => partition.state === "fenced" || partition.state === "lost";

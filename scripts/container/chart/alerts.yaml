@@ -61,7 +61,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "Partitions are on their way, but none arrives."}
       - alert: GodwitCopiesMissing
-        expr: godwit_problem{kind="copies_missing"}
+        expr: godwit_problem{kind="copies_missing"} unless ignoring (weight) godwit_finding{weight="wait"}
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "Partitions have fewer copies than they should: another failure may lose data."}
@@ -129,7 +129,9 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The cluster no longer survives the failure of a node."}
       - alert: GodwitClusterProblem
-        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|voters_away|new_era|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing|items_lost|clock_differs|member_sick|requests_failing"}
+        expr: >-
+          godwit_problem{kind!~"unserved|ownerless|no_majority|voters_away|new_era|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing|items_lost|clock_differs|member_sick|requests_failing"}
+          unless ignoring (weight) godwit_finding{weight="wait"}
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The cluster has a problem that no other alert covers."}
