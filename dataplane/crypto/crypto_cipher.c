@@ -5,6 +5,7 @@
  */
 #include "dataplane/crypto/crypto_cipher.h"
 
+#include <assert.h>
 #include <openssl/core_names.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -411,6 +412,44 @@ bool seal_decrypt_datagram(struct seal_cipher *cipher, const struct seal_key *ke
 	return decrypt_message(cipher, key, message_in(datagram, size));
 }
 
+/* Does what run_openssl() does, by the cipher's library. */
+static bool run_pieces(struct seal_cipher *cipher, const struct seal_key *key,
+		       const struct message *pieces, size_t count, bool encrypts)
+{
+#ifdef GODWIT_HAS_IPSEC_MB
+	if (!cipher->openssl) {
+		const struct message *last = &pieces[count - 1];
+		uint8_t tag[WIRE_SEAL_TAG_SIZE];
+
+		cipher->begin(&key->expanded, &cipher->state, pieces->nonce, pieces->associated,
+			      pieces->associated_size);
+		for (const struct message *m = pieces; m <= last; m++)
+			cipher->update[encrypts](&key->expanded, &cipher->state, m->to, m->from,
+						 m->size);
+		cipher->finalize[encrypts](&key->expanded, &cipher->state,
+					   encrypts ? last->to + last->size : tag, sizeof(tag));
+		return encrypts || CRYPTO_memcmp(tag, last->from + last->size, sizeof(tag)) == 0;
+	}
+#endif
+	return run_openssl(cipher, key, pieces, count, encrypts);
+}
+
+bool seal_encrypt_datagram_with(struct seal_cipher *cipher, const struct seal_key *key,
+				uint8_t *datagram, size_t size, const struct seal_insert *insert)
+{
+	const struct message whole = message_in(datagram, size);
+	uint8_t *gap = datagram + insert->offset, *rest = gap + insert->size;
+	const struct message pieces[] = {
+		{ whole.nonce, whole.associated, whole.associated_size, whole.from, whole.to,
+		  (size_t)(gap - whole.to) },
+		{ .from = insert->bytes, .to = gap, .size = insert->size },
+		{ .from = rest, .to = rest, .size = (size_t)(whole.to + whole.size - rest) },
+	};
+
+	assert(whole.to <= gap && rest <= whole.to + whole.size);
+	return run_pieces(cipher, key, pieces, 3, true);
+}
+
 bool seal_run_halves(struct seal_cipher *cipher, const struct seal_key *key,
 		     const struct wire_seal_context *context, const struct seal_halves *text,
 		     bool encrypts)
@@ -421,19 +460,5 @@ bool seal_run_halves(struct seal_cipher *cipher, const struct seal_key *key,
 	for (size_t i = 0; i < 2; sealed += text->sizes[i++])
 		halves[i] = encrypts ? message_of(context, text->plain[i], sealed, text->sizes[i])
 				     : message_of(context, sealed, text->plain[i], text->sizes[i]);
-#ifdef GODWIT_HAS_IPSEC_MB
-	if (!cipher->openssl) {
-		uint8_t tag[WIRE_SEAL_TAG_SIZE];
-
-		cipher->begin(&key->expanded, &cipher->state, context->nonce, context->associated,
-			      sizeof(context->associated));
-		for (size_t i = 0; i < 2; i++)
-			cipher->update[encrypts](&key->expanded, &cipher->state, halves[i].to,
-						 halves[i].from, halves[i].size);
-		cipher->finalize[encrypts](&key->expanded, &cipher->state, encrypts ? sealed : tag,
-					   sizeof(tag));
-		return encrypts || CRYPTO_memcmp(tag, sealed, sizeof(tag)) == 0;
-	}
-#endif
-	return run_openssl(cipher, key, halves, 2, encrypts);
+	return run_pieces(cipher, key, halves, 2, encrypts);
 }

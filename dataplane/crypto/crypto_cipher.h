@@ -86,6 +86,16 @@ bool seal_encrypt_datagram(struct seal_cipher *cipher, const struct seal_key *ke
 bool seal_decrypt_datagram(struct seal_cipher *cipher, const struct seal_key *key,
 			   uint8_t *datagram, size_t size);
 
+/* The clear form of 'size' bytes of a datagram, from 'offset' on, lies at 'bytes' instead. */
+struct seal_insert {
+	const uint8_t *bytes;
+	size_t offset, size;
+};
+
+/* Gives the same result as copying 'insert' into the datagram and calling seal_encrypt_datagram(). */
+bool seal_encrypt_datagram_with(struct seal_cipher *cipher, const struct seal_key *key,
+				uint8_t *datagram, size_t size, const struct seal_insert *insert);
+
 /* A text whose clear form lies in two places. Its encrypted form and the tag are in one. */
 struct seal_halves {
 	uint8_t *plain[2];

@@ -10,6 +10,7 @@
 #include <sys/mman.h>
 
 #include "dataplane/core/request_reply.h"
+#include "dataplane/transport/transport_lent_part.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "storage/memory/reclaim.h"
 
@@ -615,9 +616,17 @@ static bool encrypt_frame(const struct core *core, struct rte_mbuf *mbuf,
 {
 	uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
 	const size_t size = mbuf->data_len - PACKET_HEADERS_SIZE;
-	const bool is_sealed = seal_encrypt_datagram(core->client_sealer->cipher, key,
-						     frame + PACKET_AT_UDP_PAYLOAD, size);
+	const uint8_t *lent = lent_part_of(core, mbuf);
+	struct seal_cipher *cipher = core->client_sealer->cipher;
+	uint8_t *datagram = frame + PACKET_AT_UDP_PAYLOAD;
+	bool is_sealed;
 
+	if (unlikely(lent))
+		is_sealed = seal_encrypt_datagram_with(
+			cipher, key, datagram, size,
+			&(struct seal_insert){ lent, LENT_PART_AT, lent_part_end(mbuf) });
+	else
+		is_sealed = seal_encrypt_datagram(cipher, key, datagram, size);
 	if (checksum_of(core, frame) == UDP_CHECKSUM_SOFTWARE)
 		packet_build_resized(frame, size, UDP_CHECKSUM_SOFTWARE);
 	return is_sealed;

@@ -225,6 +225,31 @@ static void a_text_may_lie_in_two_places(void)
 	}
 }
 
+static void a_part_of_a_datagram_may_lie_elsewhere(void)
+{
+	uint8_t clear[400], expected[sizeof(clear)], datagram[sizeof(clear)];
+	const size_t text_end = sizeof(clear) - WIRE_SEAL_TAG_SIZE;
+	uint64_t random = 1;
+
+	for (size_t i = 0; i < sizeof(clear); i++)
+		clear[i] = (uint8_t)unit_random(&random);
+	for (size_t i = 0; i < 900; i++) {
+		const struct end end = begin((enum seal_library)(i % 3));
+		const size_t offset = WIRE_AT_CLIENT_TEXT + i / 3 % 40;
+		const struct seal_insert insert = { clear + offset, offset,
+						    text_end - offset - i / 3 };
+
+		memcpy(expected, clear, sizeof(clear));
+		memcpy(datagram, clear, sizeof(clear));
+		memset(datagram + offset, 0, insert.size);
+		CU_ASSERT(seal_encrypt_datagram(end.cipher, end.key, expected, sizeof(clear)));
+		CU_ASSERT(seal_encrypt_datagram_with(end.cipher, end.key, datagram, sizeof(clear),
+						     &insert));
+		CU_ASSERT_EQUAL(memcmp(datagram, expected, sizeof(clear)), 0);
+		finish(&end);
+	}
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -235,6 +260,7 @@ int main(void)
 		UNIT_TEST(a_changed_bit_is_refused_and_nothing_is_allocated),
 		UNIT_TEST(a_stamp_is_fresh_for_less_than_four_seconds),
 		UNIT_TEST(a_text_may_lie_in_two_places),
+		UNIT_TEST(a_part_of_a_datagram_may_lie_elsewhere),
 		{ NULL, NULL },
 	};
 
