@@ -3,6 +3,7 @@
 #include "controlplane/admin/client_survey.h"
 
 #include <stdlib.h>
+#include <sys/eventfd.h>
 
 #include "dataplane/dataplane_front.h"
 
@@ -23,6 +24,7 @@ struct asker {
 struct client_survey {
 	struct client_survey_options options;
 	struct event *turn;
+	struct event *files_answered;
 	uint64_t period_began_ms;
 	/* This ring has the serial number of the users at the ends of the last periods. */
 	uint64_t serials[SETTLING_PERIODS];
@@ -33,7 +35,6 @@ struct client_survey {
 	struct client_walk walk;
 	/* This was the oldest number of the ring when the walk began. */
 	uint64_t settled_serial;
-	uint64_t walk_began_ms;
 };
 
 static uint64_t users_serial(const struct client_survey *survey)
@@ -89,14 +90,25 @@ static void on_turn(evutil_socket_t, short, void *context)
 	struct client_survey *survey = context;
 	const struct client_survey_options *options = &survey->options;
 
-	if (!file_watch_has_answered(options->files) &&
-	    world_now_ms(options->world) - survey->walk_began_ms < FILE_WAIT_MS_MAX)
-		event_add(survey->turn, &(struct timeval){ .tv_usec = 1000 });
-	else if (dataplane_walk_clients(options->dataplane, options->reader, &survey->walk,
-					survey->table))
+	if (dataplane_walk_clients(options->dataplane, options->reader, &survey->walk,
+				   survey->table))
 		finish_walk(survey);
 	else
 		plan_turn(survey);
+}
+
+/* Starts the turns of the walk once the thread has looked at the files, or has taken too long. */
+static void await_files(evutil_socket_t fd, short events, void *context)
+{
+	struct client_survey *survey = context;
+
+	if (events & EV_READ)
+		eventfd_read(fd, &(eventfd_t){});
+	if (events & EV_TIMEOUT || file_watch_has_answered(survey->options.files))
+		plan_turn(survey);
+	else
+		event_add(survey->files_answered,
+			  &(struct timeval){ .tv_usec = FILE_WAIT_MS_MAX * 1000 });
 }
 
 /* Returns false without memory. */
@@ -110,13 +122,12 @@ static bool begin_walk(struct client_survey *survey)
 		return false;
 	survey->walk = (struct client_walk){};
 	survey->settled_serial = survey->serials[survey->period_count % SETTLING_PERIODS];
-	survey->walk_began_ms = world_now_ms(options->world);
 	file_watch_ask(options->files);
 	if (options->front)
 		dataplane_front_clients(options->front, survey->table);
 	if (*options->http)
 		admin_http_read_clients(*options->http, survey->table);
-	plan_turn(survey);
+	await_files(-1, 0, survey);
 	return true;
 }
 
@@ -158,9 +169,11 @@ struct client_survey *client_survey_create(const struct client_survey_options *o
 	for (uint32_t i = 0; i < SETTLING_PERIODS; i++)
 		survey->serials[i] = users_serial(survey);
 	survey->turn = evtimer_new(options->base, on_turn, survey);
-	if (survey->turn)
+	survey->files_answered = event_new(options->base, file_watch_answer_fd(options->files),
+					   EV_READ, await_files, survey);
+	if (survey->turn && survey->files_answered)
 		return survey;
-	free(survey);
+	client_survey_destroy(survey);
 	return nullptr;
 }
 
@@ -169,6 +182,9 @@ void client_survey_destroy(struct client_survey *survey)
 	if (!survey)
 		return;
 	tell_askers(survey, nullptr);
-	event_free(survey->turn);
+	if (survey->turn)
+		event_free(survey->turn);
+	if (survey->files_answered)
+		event_free(survey->files_answered);
 	free(survey);
 }

@@ -9,7 +9,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "controlplane/util/deadline.h"
 #include "storage/base/thread_start.h"
@@ -23,6 +25,7 @@ struct file_watch {
 	bool has_thread;
 	sem_t has_begun;
 	sem_t wake;
+	int answer_fd;
 	/* These five are read and changed atomically. */
 	bool is_stopping;
 	uint32_t changed;
@@ -99,6 +102,7 @@ static void answer(struct file_watch *watch)
 	}
 	__atomic_store_n(&watch->unreported, unreported, __ATOMIC_RELAXED);
 	__atomic_store_n(&watch->answered_count, asked_count, __ATOMIC_RELEASE);
+	eventfd_write(watch->answer_fd, 1);
 }
 
 static void *run(void *context)
@@ -121,6 +125,13 @@ static void *run(void *context)
 	}
 }
 
+static void free_watch(struct file_watch *watch)
+{
+	if (watch->answer_fd >= 0)
+		close(watch->answer_fd);
+	free(watch);
+}
+
 int file_watch_create(struct file_watch **result, const char *const *paths, uint32_t count)
 {
 	struct file_watch *watch = calloc(1, sizeof(*watch));
@@ -136,10 +147,13 @@ int file_watch_create(struct file_watch **result, const char *const *paths, uint
 		snprintf(watch->paths[i], sizeof(watch->paths[i]), "%s", paths[i]);
 		watch->has_thread |= paths[i][0] != '\0';
 	}
-	if (watch->has_thread)
+	watch->answer_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	if (watch->answer_fd < 0)
+		status = -errno;
+	else if (watch->has_thread)
 		status = thread_start(&watch->thread, run, watch);
 	if (status != 0) {
-		free(watch);
+		free_watch(watch);
 		return status;
 	}
 	if (watch->has_thread)
@@ -161,7 +175,7 @@ void file_watch_destroy(struct file_watch *watch)
 	    pthread_clockjoin_np(watch->thread, NULL, CLOCK_MONOTONIC, &until) != 0)
 		pthread_detach(watch->thread);
 	else
-		free(watch);
+		free_watch(watch);
 }
 
 uint32_t file_watch_take(struct file_watch *watch)
@@ -181,6 +195,11 @@ bool file_watch_has_answered(const struct file_watch *watch)
 {
 	return __atomic_load_n(&watch->answered_count, __ATOMIC_ACQUIRE) ==
 	       __atomic_load_n(&watch->asked_count, __ATOMIC_RELAXED);
+}
+
+int file_watch_answer_fd(const struct file_watch *watch)
+{
+	return watch->answer_fd;
 }
 
 uint32_t file_watch_pending(const struct file_watch *watch)

@@ -46,6 +46,8 @@ uint32_t file_watch_take(struct file_watch *watch);
 /* Asks the thread to compare the files at once. This does not wait for the answer. */
 void file_watch_ask(struct file_watch *watch);
 bool file_watch_has_answered(const struct file_watch *watch);
+/* Returns an eventfd that becomes readable with each answer, also with a late one to an earlier call. */
+int file_watch_answer_fd(const struct file_watch *watch);
 /* Returns the files that had changed before file_watch_ask(), and that file_watch_take() had not
  * returned by then. Until the thread has answered, it returns all files.
  */
