@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One channel per request: asked here and answered there, or the other way round. */
+/* Passes requests to other members over channels of the bus, and answers theirs. */
 #include "controlplane/admin/admin_relay.h"
 
 #include <assert.h>
@@ -9,6 +9,9 @@
 
 /* A peer that asks has this long to do so, and its answer to be made. */
 #define SERVE_MS (4u * ADMIN_RELAY_MS)
+/* A channel stays open after an answer only up to this age, and then waits as long for a request. */
+static constexpr uint32_t REUSE_MS = 1000;
+static_assert(2 * REUSE_MS + ADMIN_RELAY_MS < SERVE_MS, "the last request has time for its answer");
 
 /* One request under way. */
 struct passage {
@@ -20,9 +23,15 @@ struct passage {
 	struct bus_channel *channel;
 	struct event *clock;
 	bool is_handling;
+	/* The channel is open, and waits for another request. */
+	bool is_idle;
+	/* The channel stays open after an answer of this node until this time. */
+	uint64_t stays_until_ms;
 	/* Asked here: */
 	json_t *request;
 	bool is_sent;
+	bool is_reused;
+	struct node_address to;
 	char name[NODE_NAME_SIZE]; /* of whom is asked */
 	admin_relay_done_fn *done;
 	void *context;
@@ -58,17 +67,33 @@ static void unlink_passage(struct passage *passage)
 	passage->owner->count--;
 }
 
+static void clear_reply(struct admin_reply *reply)
+{
+	if (reply->text)
+		evbuffer_free(reply->text);
+	json_decref(reply->json);
+	*reply = (struct admin_reply){ .finished = reply->finished };
+}
+
 static void destroy_passage(struct passage *passage)
 {
 	unlink_passage(passage);
 	bus_channel_close(passage->channel);
 	if (passage->clock)
 		event_free(passage->clock);
-	if (passage->reply.text)
-		evbuffer_free(passage->reply.text);
-	json_decref(passage->reply.json);
+	clear_reply(&passage->reply);
 	json_decref(passage->request);
 	free(passage);
+}
+
+/* Returns an idle passage that this node has opened to 'to', or any idle one if that is nullptr. */
+static struct passage *find_idle(const struct admin_relay *relay, const struct node_address *to)
+{
+	struct passage *passage = relay->passages;
+
+	while (passage && !(passage->is_idle && (!to || node_address_equals(&passage->to, to))))
+		passage = passage->next;
+	return passage;
 }
 
 static void start_clock(struct passage *passage, uint32_t ms)
@@ -82,6 +107,8 @@ static struct passage *create_passage(struct admin_relay *relay, event_callback_
 {
 	struct passage *passage;
 
+	if (relay->count == ADMIN_RELAY_COUNT_MAX && (passage = find_idle(relay, nullptr)))
+		destroy_passage(passage);
 	if (relay->count == ADMIN_RELAY_COUNT_MAX) {
 		bus_transport_count_full(relay->options.transport, BUS_LIMIT_RELAYS);
 		return NULL;
@@ -103,43 +130,60 @@ static struct passage *create_passage(struct admin_relay *relay, event_callback_
 	return NULL;
 }
 
-static int send_json(struct bus_channel *channel, const json_t *json)
+/* 'bytes' is a string that follows the JSON, or nullptr. */
+static int send_json(struct bus_channel *channel, const json_t *json, const json_t *bytes)
 {
 	char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
-	size_t size = text ? strlen(text) : 0;
+	const size_t text_size = text ? strlen(text) : 0;
+	const size_t size = text_size + (bytes ? 1 + json_string_length(bytes) : 0);
+	char *frame = text ? realloc(text, size + 1) : nullptr;
 	int result = -ENOMEM;
 
-	if (size > 0)
-		result = size <= BUS_FRAME_SIZE_MAX ? bus_channel_send(channel, text, size)
+	if (frame && bytes)
+		memcpy(frame + text_size + 1, json_string_value(bytes), json_string_length(bytes));
+	if (frame)
+		result = size <= BUS_FRAME_SIZE_MAX ? bus_channel_send(channel, frame, size)
 						    : -EMSGSIZE;
-	free(text);
+	free(frame ? frame : text);
 	return result;
 }
 
 /* ---- asking ---- */
 
-/* The end of what was asked here. */
-static void finish(struct passage *passage, int status, const json_t *body)
+/* Ends what was asked here. 'body' must not belong to the passage. */
+static void finish(struct passage *passage, int status, const json_t *body, bool stays_open)
 {
 	admin_relay_done_fn *done = passage->done;
 	void *context = passage->context;
-	json_t *kept = json_incref((json_t *)(uintptr_t)body);
 
-	destroy_passage(passage);
-	done(context, status, kept);
-	json_decref(kept);
+	if (stays_open) {
+		json_decref(passage->request);
+		passage->request = nullptr;
+		passage->done = nullptr;
+		passage->is_sent = false;
+		passage->is_idle = true;
+		start_clock(passage, REUSE_MS);
+	} else {
+		destroy_passage(passage);
+	}
+	done(context, status, body);
 }
 
+/* An idle passage ends silently, because nobody waits for it. */
 static void fail(struct passage *passage, const char *why)
 {
 	struct admin_reply error = { 0 };
 
+	if (passage->is_idle) {
+		destroy_passage(passage);
+		return;
+	}
 	if (passage->is_sent)
 		admin_reply_error(&error, 504, "%s was asked but did not answer: %s", passage->name,
 				  why);
 	else
 		admin_reply_error(&error, 503, "%s cannot be asked: %s", passage->name, why);
-	finish(passage, error.status, error.json);
+	finish(passage, error.status, error.json, false);
 	json_decref(error.json);
 }
 
@@ -154,25 +198,44 @@ static void on_opened(void *context, struct bus_channel *channel)
 {
 	struct passage *passage = context;
 
-	if (send_json(channel, passage->request) != 0)
+	if (send_json(channel, passage->request, nullptr) != 0)
 		fail(passage, "out of memory");
 	else
 		passage->is_sent = true;
 }
 
+/* Returns the answer with ADMIN_RELAY_BYTES in its body again, or nullptr. */
+static json_t *read_answer(const char *frame, size_t size)
+{
+	const size_t text_size = strnlen(frame, size);
+	json_t *answer = json_loadb(frame, text_size, JSON_REJECT_DUPLICATES, NULL);
+
+	if (text_size == size ||
+	    json_object_set_new(
+		    json_object_get(answer, "body"), ADMIN_RELAY_BYTES,
+		    json_stringn_nocheck(frame + text_size + 1, size - text_size - 1)) == 0)
+		return answer;
+	json_decref(answer);
+	return nullptr;
+}
+
 static void on_answer(void *context, struct bus_channel *channel, const uint8_t *bytes, size_t size)
 {
-	json_t *answer = json_loadb((const char *)bytes, size, JSON_REJECT_DUPLICATES, NULL);
+	struct passage *passage = context;
+	json_t *answer = read_answer((const char *)bytes, size);
 	const json_t *body = json_object_get(answer, "body");
 	json_int_t status = json_integer_value(json_object_get(answer, "status"));
 
 	(void)channel;
-	if (json_is_object(body) && status >= 100 && status <= 599)
-		finish(context, (int)status, body);
+	if (!passage->is_idle && json_is_object(body) && status >= 100 && status <= 599)
+		finish(passage, (int)status, body,
+		       json_is_true(json_object_get(answer, "stays_open")));
 	else
-		fail(context, "its answer is not valid; does it run another version?");
+		fail(passage, "its answer is not valid; does it run another version?");
 	json_decref(answer);
 }
+
+static void open_channel(struct passage *passage);
 
 static void on_refused(void *context, struct bus_channel *channel, const struct bus_close *close)
 {
@@ -181,16 +244,30 @@ static void on_refused(void *context, struct bus_channel *channel, const struct 
 
 	(void)channel;
 	passage->channel = NULL;
-	fail(passage, bus_close_text(close, text));
+	if (passage->is_reused && !passage->is_idle)
+		open_channel(passage);
+	else
+		fail(passage, bus_close_text(close, text));
+}
+
+static void open_channel(struct passage *passage)
+{
+	static const struct bus_channel_handlers handlers = { .opened = on_opened,
+							      .frame = on_answer,
+							      .closed = on_refused };
+
+	passage->is_reused = false;
+	passage->channel = bus_transport_open(passage->owner->options.transport, &passage->to,
+					      ADMIN_RELAY_SERVICE, &handlers, passage);
+	if (!passage->channel)
+		fail(passage, "too many channels are open");
 }
 
 void admin_relay_ask(struct admin_relay *relay, const struct node *to, enum admin_method method,
 		     const char *path, const json_t *body, admin_relay_done_fn *done, void *context)
 {
-	static const struct bus_channel_handlers handlers = { .opened = on_opened,
-							      .frame = on_answer,
-							      .closed = on_refused };
-	struct passage *passage = create_passage(relay, on_no_answer);
+	struct passage *idle = method == ADMIN_GET ? find_idle(relay, &to->control) : nullptr;
+	struct passage *passage = idle ? idle : create_passage(relay, on_no_answer);
 	struct admin_reply error = { 0 };
 
 	if (!passage) {
@@ -200,16 +277,18 @@ void admin_relay_ask(struct admin_relay *relay, const struct node *to, enum admi
 		return;
 	}
 	strcpy(passage->name, to->name);
+	passage->to = to->control;
+	passage->is_idle = false;
+	passage->is_reused = idle;
 	passage->done = done;
 	passage->context = context;
 	passage->request = json_pack("{ss ss sO?}", "method", method_names[method], "path", path,
 				     "body", body);
-	passage->channel = bus_transport_open(relay->options.transport, &to->control,
-					      ADMIN_RELAY_SERVICE, &handlers, passage);
-	if (passage->channel)
-		start_clock(passage, ADMIN_RELAY_MS);
-	else
-		fail(passage, "too many channels are open");
+	start_clock(passage, ADMIN_RELAY_MS);
+	if (idle && send_json(passage->channel, passage->request, nullptr) == 0)
+		return;
+	bus_channel_close(passage->channel);
+	open_channel(passage);
 }
 
 /* ---- answering ---- */
@@ -217,13 +296,23 @@ void admin_relay_ask(struct admin_relay *relay, const struct node *to, enum admi
 static void answer(struct passage *passage)
 {
 	struct admin_reply *reply = &passage->reply;
-	json_t *json = json_pack("{si sO}", "status", reply->status ? reply->status : 200, "body",
-				 reply->json);
+	json_t *bytes = json_incref(json_object_get(reply->json, ADMIN_RELAY_BYTES));
+	const bool stays_open = passage->channel && world_now_ms(passage->owner->options.world) <
+							    passage->stays_until_ms;
+	json_t *json = json_pack("{si sO sb}", "status", reply->status ? reply->status : 200,
+				 "body", reply->json, "stays_open", stays_open);
 
-	if (passage->channel)
-		send_json(passage->channel, json); /* that no answer came, the asker sees itself */
+	assert(!bytes || json_is_string(bytes));
+	json_object_del(reply->json, ADMIN_RELAY_BYTES);
+	/* If the answer cannot be sent, the end of the channel tells the asker. */
+	passage->is_idle =
+		passage->channel && send_json(passage->channel, json, bytes) == 0 && stays_open;
 	json_decref(json);
-	destroy_passage(passage);
+	json_decref(bytes);
+	if (passage->is_idle)
+		clear_reply(reply);
+	else
+		destroy_passage(passage);
 }
 
 static void on_finished(struct admin_reply *reply)
@@ -288,7 +377,8 @@ static void on_asked(void *context, struct bus_channel *channel, const uint8_t *
 
 	(void)channel;
 	if (passage->reply.is_deferred)
-		return; /* one request per channel */
+		return; /* one request at a time */
+	passage->is_idle = false;
 	asked = json_loadb((const char *)bytes, size, JSON_REJECT_DUPLICATES, NULL);
 	passage->is_handling = true;
 	handle(passage, asked);
@@ -342,6 +432,7 @@ static enum bus_refusal accept_passage(void *context, struct bus_channel *channe
 		return BUS_REFUSED_BUSY;
 	passage->reply.finished = on_finished;
 	passage->channel = channel;
+	passage->stays_until_ms = world_now_ms(passage->owner->options.world) + REUSE_MS;
 	bus_channel_set_handlers(channel, &handlers, passage);
 	start_clock(passage, SERVE_MS);
 	return BUS_ACCEPTED;

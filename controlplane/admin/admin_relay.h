@@ -16,10 +16,19 @@
 /* At once, those that are answered here included. */
 #define ADMIN_RELAY_COUNT_MAX 128u
 
-/* One channel per request:
+/* In an answer's body, the string of this name may have any bytes. */
+#define ADMIN_RELAY_BYTES "packed"
+
+/* A channel carries one request at a time:
  *
  *      {"method": "POST", "path": "/v1/migrations", "body": {...}}   ---->
- *      {"status": 202, "body": {...}}                                <----
+ *      {"status": 202, "body": {...}, "stays_open": true}            <----
+ *
+ * ADMIN_RELAY_BYTES is not encoded, but follows the answer's JSON behind a zero byte.
+ *
+ * A channel that stays open serves the next GET for that member, such as the next page of a list.
+ * Other methods get a new channel, because only a GET may be repeated if the old one has broken.
+ * A channel stays open only for a moment, so the member soon checks the asker's admission again.
  *
  * What is asked is served by a table of routes of its own, whose handlers act on this node and relay
  * nothing: there are no loops. Only members open channels, so they are believed like the operator.
@@ -33,6 +42,7 @@ struct admin_relay_options {
 	struct bus_transport *transport;
 	const struct admin_route *routes; /* as for admin_http_add_routes() */
 	void *context;                    /* of their handlers */
+	const struct world *world;
 };
 
 /* Offers the service. The relay is destroyed before the transport, and no loop runs in between. 0,

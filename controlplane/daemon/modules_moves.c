@@ -90,6 +90,7 @@ static int start_steering(struct daemon *daemon, char *error)
 		.transport = cluster_daemon_bus(daemon->membership),
 		.routes = migration_relay_routes,
 		.context = steering,
+		.world = &daemon->process->world,
 	};
 	const struct rebalance_driver_options driver = {
 		.world = &daemon->process->world,
