@@ -21,4 +21,10 @@ struct admin_question {
 /* Asks all other living members; what 'own' (taken) says is this node's answer. */
 void admin_gather(const struct admin_question *question, json_t *own, struct admin_reply *reply);
 
+/* Returns a field of the body of one of the 'answers', or nullptr if it has none. */
+static inline json_t *admin_gather_field(const json_t *answer, const char *name)
+{
+	return json_object_get(json_object_get(answer, "body"), name);
+}
+
 #endif

@@ -112,6 +112,8 @@ int admin_reply_reserve(struct admin_reply *reply, size_t size);
 
 /* Adds a copy of the bytes to the reply's text. evbuffer_add() would round their memory up to a power of two. False without memory. */
 bool admin_reply_add_bytes(struct admin_reply *reply, const void *bytes, size_t size);
+/* Does the same without a copy: it takes 'bytes', which are from malloc(), also if it fails. */
+bool admin_reply_give_bytes(struct admin_reply *reply, void *bytes, size_t size);
 
 /* Makes the reply {"error": {"code": status, "message": ...}}. */
 void admin_reply_error(struct admin_reply *reply, int status, const char *format, ...)

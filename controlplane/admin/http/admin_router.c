@@ -34,15 +34,19 @@ static void free_copy(const void *bytes, size_t size, void *copy)
 	free(copy);
 }
 
+bool admin_reply_give_bytes(struct admin_reply *reply, void *bytes, size_t size)
+{
+	if (evbuffer_add_reference(reply->text, bytes, size, free_copy, bytes) == 0)
+		return true;
+	free(bytes);
+	return false;
+}
+
 bool admin_reply_add_bytes(struct admin_reply *reply, const void *bytes, size_t size)
 {
 	void *copy = size > 0 ? malloc(size) : NULL;
 
-	if (copy && evbuffer_add_reference(reply->text, memcpy(copy, bytes, size), size, free_copy,
-					   copy) == 0)
-		return true;
-	free(copy);
-	return size == 0;
+	return copy ? admin_reply_give_bytes(reply, memcpy(copy, bytes, size), size) : size == 0;
 }
 
 int admin_status_of(int result)

@@ -50,6 +50,7 @@ static const char *reason_of(int status)
 		     { 404, "Not Found" },
 		     { 405, "Method Not Allowed" },
 		     { 409, "Conflict" },
+		     { 410, "Gone" },
 		     { 411, "Length Required" },
 		     { 412, "Precondition Failed" },
 		     { 413, "Payload Too Large" },

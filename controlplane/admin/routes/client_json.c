@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "controlplane/admin/admin_gather.h"
 #include "controlplane/admin/routes/inspection_parts.h"
 #include "controlplane/util/json_bytes.h"
 #include "dataplane/front/front.h"
@@ -202,42 +203,38 @@ struct totals {
 	const json_t *users_digest;
 };
 
-static const json_t *field_of(const json_t *answer, const char *name)
-{
-	return json_object_get(json_object_get(answer, "body"), name);
-}
-
 /* Returns how many rows the node has for 'list'. One of release 0.7.0 does not send 'count'. */
 static json_int_t count_rows(const json_t *answer, const char *list, const char *count)
 {
-	return MAX(json_integer_value(field_of(answer, count)),
-		   (json_int_t)json_array_size(field_of(answer, list)));
+	return MAX(json_integer_value(admin_gather_field(answer, count)),
+		   (json_int_t)json_array_size(admin_gather_field(answer, list)));
 }
 
 static struct totals add_up_figures(const json_t *answers)
 {
-	struct totals totals = { .history_s = json_integer_value(
-					 field_of(json_array_get(answers, 0), "history_s")) };
+	struct totals totals = { .history_s = json_integer_value(admin_gather_field(
+					 json_array_get(answers, 0), "history_s")) };
 
 	for (size_t i = 0; i < json_array_size(answers); i++) {
 		const json_t *answer = json_array_get(answers, i);
-		const json_t *history_s = field_of(answer, "history_s");
+		const json_t *history_s = admin_gather_field(answer, "history_s");
 		const json_int_t old_count =
-			json_integer_value(field_of(answer, "old_secret_count"));
+			json_integer_value(admin_gather_field(answer, "old_secret_count"));
 
 		totals.client_count += count_rows(answer, "clients", "client_count");
 		totals.with_old_secret_count +=
 			count_rows(answer, "with_old_secret", "with_old_secret_count");
 		totals.silent_with_old_secret_count += count_rows(answer, "silent_with_old_secret",
 								  "silent_with_old_secret_count");
-		totals.has_dropped_clients |= json_is_true(field_of(answer, "has_dropped_clients"));
+		totals.has_dropped_clients |=
+			json_is_true(admin_gather_field(answer, "has_dropped_clients"));
 		if (!history_s)
 			continue;
 		totals.history_s = MIN(totals.history_s, json_integer_value(history_s));
 		if (old_count > totals.old_secret_count) {
 			totals.old_secret_count = old_count;
-			totals.old_secret_users = field_of(answer, "old_secret_users");
-			totals.users_digest = field_of(answer, "users_digest");
+			totals.old_secret_users = admin_gather_field(answer, "old_secret_users");
+			totals.users_digest = admin_gather_field(answer, "users_digest");
 		}
 	}
 	return totals;
@@ -246,21 +243,21 @@ static struct totals add_up_figures(const json_t *answers)
 /* Returns why the node may overlook a client with an old secret, or NULL. */
 static const char *find_gap(const json_t *answer, const struct totals *totals)
 {
-	if (!field_of(answer, "with_old_secret"))
+	if (!admin_gather_field(answer, "with_old_secret"))
 		return "does not answer";
-	if (!field_of(answer, "history_s"))
+	if (!admin_gather_field(answer, "history_s"))
 		return "is of release 0.7.0, which lists only Redis and memcached clients";
-	if (json_is_true(field_of(answer, "is_outside")))
+	if (json_is_true(admin_gather_field(answer, "is_outside")))
 		return "has not joined its cluster, and does not know the other members";
-	if (json_is_true(field_of(answer, "has_unread_users")))
+	if (json_is_true(admin_gather_field(answer, "has_unread_users")))
 		return "has not read its changed users.file: ask again in a few seconds, and then "
 		       "see cluster check";
 	if (totals->old_secret_count == 0)
 		return nullptr;
-	if (!json_equal(field_of(answer, "users_digest"), totals->users_digest))
+	if (!json_equal(admin_gather_field(answer, "users_digest"), totals->users_digest))
 		return "has other users than another member: give all nodes the same users.file, "
 		       "and ask again in a few seconds";
-	if (!json_is_true(field_of(answer, "is_settled")))
+	if (!json_is_true(admin_gather_field(answer, "is_settled")))
 		return "has just read its users again: ask again in a few seconds";
 	return nullptr;
 }

@@ -50,11 +50,6 @@ static int compare_sorted(const void *first, const void *second)
 	return (a->then_by > b->then_by) - (a->then_by < b->then_by);
 }
 
-static const json_t *list_of(const json_t *answer, const char *list)
-{
-	return json_object_get(json_object_get(answer, "body"), list);
-}
-
 /* Returns an array of the first 'count' objects, or NULL without memory. */
 static json_t *array_of(const struct sorted *objects, size_t count)
 {
@@ -77,7 +72,7 @@ json_t *inspection_merge_lists(const json_t *answers, const char *list, const ch
 	json_t *array;
 
 	for (size_t i = 0; i < json_array_size(answers); i++)
-		count += json_array_size(list_of(json_array_get(answers, i), list));
+		count += json_array_size(admin_gather_field(json_array_get(answers, i), list));
 	objects = calloc(count + 1, sizeof(*objects));
 	if (!objects)
 		return nullptr;
@@ -85,7 +80,8 @@ json_t *inspection_merge_lists(const json_t *answers, const char *list, const ch
 		const json_t *answer = json_array_get(answers, i);
 		json_t *object;
 
-		for (size_t row = 0; (object = json_array_get(list_of(answer, list), row)); row++) {
+		for (size_t row = 0;
+		     (object = json_array_get(admin_gather_field(answer, list), row)); row++) {
 			json_object_set(object, "node", json_object_get(answer, "name"));
 			objects[at++] = (struct sorted){
 				json_number_value(json_object_get(object, by)),

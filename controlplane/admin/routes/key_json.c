@@ -4,12 +4,22 @@
  */
 #include "controlplane/admin/routes/key_json.h"
 
-#include <inttypes.h>
-#include <stdio.h>
+#include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "controlplane/util/json_bytes.h"
 #include "controlplane/util/key_pack.h"
+#include "dataplane/wire/decimal.h"
+
+/* The text of an entry has at most this many bytes beside those of its key. So has the frame of a
+ * page beside its "next".
+ */
+static constexpr size_t FRAME_SIZE_MAX = 80 + 2 * DECIMAL_SIZE_MAX;
+/* A byte of a key takes this many bytes in the longest escape, such as \u001F. */
+static constexpr size_t ESCAPE_SIZE_MAX = 6;
+static_assert(KEY_PACK_HEAD_SIZE * ESCAPE_SIZE_MAX >= FRAME_SIZE_MAX,
+	      "no entry grows more than a key of escapes does");
 
 static bool is_plain(const struct key_entry *entry)
 {
@@ -22,71 +32,84 @@ static bool is_plain(const struct key_entry *entry)
 	return true;
 }
 
-/* Prints the member "key" or "key_base64". Returns false without memory. */
-static bool print_key(const struct key_entry *entry, FILE *out)
+/* The functions below write at 'at', and return the end of their text, or nullptr if they fail. */
+
+static char *print_json(char *at, const char *end, const json_t *json, size_t flags)
+{
+	const size_t size = json_dumpb(json, at, (size_t)(end - at), flags);
+
+	return size > 0 && size + FRAME_SIZE_MAX <= (size_t)(end - at) ? at + size : nullptr;
+}
+
+/* Prints the member "key" or "key_base64". */
+static char *print_key(char *at, const char *end, const struct key_entry *entry)
 {
 	json_t *object;
-	bool is_done;
 
-	if (is_plain(entry)) {
-		fputs_unlocked("\"key\": \"", out);
-		fwrite_unlocked(entry->key, 1, entry->key_size, out);
-		putc_unlocked('"', out);
-		return true;
-	}
+	if (is_plain(entry))
+		return stpcpy(mempcpy(stpcpy(at, "\"key\": \""), entry->key, entry->key_size),
+			      "\"");
 	object = json_object();
-	is_done = json_bytes_set(object, "key", entry->key, entry->key_size) == 0 &&
-		  json_dumpf(object, out, JSON_EMBED) == 0;
+	at = json_bytes_set(object, "key", entry->key, entry->key_size) == 0
+		     ? print_json(at, end, object, JSON_EMBED)
+		     : nullptr;
 	json_decref(object);
-	return is_done;
+	return at;
 }
 
-static bool print_entry(const struct key_entry *entry, uint64_t now_ms, FILE *out)
+static char *print_number(char *at, uint64_t number)
 {
-	fputs_unlocked("\n    {\n      ", out);
-	if (!print_key(entry, out))
-		return false;
-	fprintf(out, ",\n      \"size\": %" PRIu32 ",\n      \"ttl_ms\": ", entry->value_size);
-	if (entry->expires_at_ms == 0)
-		fputs_unlocked("null", out);
-	else
-		fprintf(out, "%" PRIu64, entry->expires_at_ms - now_ms);
-	fputs_unlocked("\n    }", out);
-	return true;
+	return at + decimal_write_unsigned((uint8_t *)at, number);
 }
 
-static bool print_page(const json_t *page, const uint8_t *packed, size_t packed_size, FILE *out)
+static char *print_entry(char *at, const char *end, const struct key_entry *entry, uint64_t now_ms)
+{
+	at = print_key(stpcpy(at, "\n    {\n      "), end, entry);
+	if (!at)
+		return nullptr;
+	at = print_number(stpcpy(at, ",\n      \"size\": "), entry->value_size);
+	at = stpcpy(at, ",\n      \"ttl_ms\": ");
+	at = entry->expires_at_ms ? print_number(at, entry->expires_at_ms - now_ms)
+				  : stpcpy(at, "null");
+	return stpcpy(at, "\n    }");
+}
+
+static char *print_page(char *at, const char *end, const json_t *page, const uint8_t *packed,
+			size_t packed_size)
 {
 	const uint64_t now_ms = (uint64_t)json_integer_value(json_object_get(page, "now_ms"));
-	const uint8_t *end = packed + packed_size;
+	const uint8_t *packed_end = packed + packed_size;
 
-	fputs("{\n  \"keys\": [", out);
-	for (const uint8_t *at = packed; at < end;) {
+	at = stpcpy(at, "{\n  \"keys\": [");
+	while (packed < packed_end) {
 		struct key_entry entry;
 
-		at = key_pack_read(at, end, &entry);
-		if (!at || !print_entry(&entry, now_ms, out))
-			return false;
-		fputs_unlocked(at < end ? "," : "\n  ", out);
+		packed = key_pack_read(packed, packed_end, &entry);
+		at = packed ? print_entry(at, end, &entry, now_ms) : nullptr;
+		if (!at)
+			return nullptr;
+		at = stpcpy(at, packed < packed_end ? "," : "\n  ");
 	}
-	fputs("],\n  \"next\": ", out);
-	return json_dumpf(json_object_get(page, "next"), out, JSON_ENCODE_ANY) == 0 &&
-	       fputs("\n}\n", out) >= 0 && !ferror(out);
+	at = print_json(stpcpy(at, "],\n  \"next\": "), end, json_object_get(page, "next"),
+			JSON_ENCODE_ANY);
+	return at ? stpcpy(at, "\n}\n") : nullptr;
 }
 
 char *key_json_print(const json_t *page, size_t *size)
 {
 	size_t packed_size = 0;
 	uint8_t *packed = json_bytes_get(page, "packed", &packed_size);
-	char *text = nullptr;
-	FILE *out = packed ? open_memstream(&text, size) : nullptr;
-	bool is_done = out && print_page(page, packed, packed_size, out);
+	const size_t next_size = json_string_length(json_object_get(page, "next"));
+	const size_t room = (packed_size + next_size) * ESCAPE_SIZE_MAX + 2 * FRAME_SIZE_MAX;
+	char *text = packed ? malloc(room) : nullptr;
+	const char *end = text ? print_page(text, text + room, page, packed, packed_size) : nullptr;
 
-	if (out && fclose(out) != 0)
-		is_done = false;
 	free(packed);
-	if (is_done)
-		return text;
-	free(text);
-	return nullptr;
+	if (!end) {
+		free(text);
+		return nullptr;
+	}
+	*size = (size_t)(end - text);
+	assert(*size < room);
+	return text;
 }

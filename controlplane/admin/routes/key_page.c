@@ -122,6 +122,8 @@ static void walk_partitions(const struct key_source *source, struct key_query *q
 	       (partition = source->find(source->context, query, &epoch))) {
 		struct key_walk walk;
 
+		query->is_outdated |=
+			query->is_count && query->cursor.slot > 0 && query->cursor.epoch != epoch;
 		key_walk_open(&walk, partition, epoch, &query->cursor, slots_left, source->now_ms);
 		const uint32_t first_slot = walk.scan.next;
 

@@ -36,6 +36,10 @@ struct key_query {
 	 * the bytes that would tell. The page then lacks that key.
 	 */
 	bool is_undecided;
+	/* key_page_make() sets this if a count goes on within a partition that has moved. Earlier
+	 * pages have then counted some of this page's keys.
+	 */
+	bool is_outdated;
 };
 
 struct key_source {

@@ -92,6 +92,10 @@ static void answer(const struct migration_routes *routes, struct key_query *quer
 				  "the prefix cannot be decided for a long Redis key, whose end is "
 				  "not stored: give a prefix of at most %u bytes",
 				  RESP_KEY_KEPT_SIZE);
+	} else if (query->is_outdated) {
+		admin_reply_error(reply, 410,
+				  "a partition has moved while its keys were being counted: count "
+				  "again from the start");
 	} else if (reply->json) {
 		add_next(reply->json, &query->cursor, owners->partition_count);
 	}
@@ -127,18 +131,14 @@ static json_t *count_served(const struct migration_routes *routes)
 	return json_pack("{so}", "counts", counts);
 }
 
-static const json_t *counts_of(const json_t *answers, size_t index)
-{
-	return json_object_get(json_object_get(json_array_get(answers, index), "body"), "counts");
-}
-
 /* The node itself may have left its cluster while it waited for the answers. */
 static uint32_t partition_count_of(const json_t *answers)
 {
 	size_t count = 0;
 
 	for (size_t i = 0; i < json_array_size(answers); i++)
-		count = MAX(count, json_array_size(counts_of(answers, i)));
+		count = MAX(count, json_array_size(admin_gather_field(json_array_get(answers, i),
+								      "counts")));
 	return (uint32_t)count;
 }
 
@@ -146,7 +146,8 @@ static uint32_t partition_count_of(const json_t *answers)
 static const json_t *find_count(const json_t *answers, uint32_t partition)
 {
 	for (size_t i = 0; i < json_array_size(answers); i++) {
-		const json_t *count = json_array_get(counts_of(answers, i), partition);
+		const json_t *count = json_array_get(
+			admin_gather_field(json_array_get(answers, i), "counts"), partition);
 
 		if (json_is_integer(count))
 			return count;
@@ -217,9 +218,8 @@ static void spell_out(struct admin_reply *reply)
 	text = key_json_print(reply->json, &size);
 	json_decref(reply->json);
 	reply->json = NULL;
-	if (text && admin_reply_add_bytes(reply, text, size))
+	if (text && admin_reply_give_bytes(reply, text, size))
 		reply->content_type = "application/json";
-	free(text);
 }
 
 static void take_relayed_keys(void *context, int status, const json_t *body)
@@ -279,7 +279,9 @@ static void relay_query(const struct migration_routes *routes, const struct node
 	json_t *body;
 
 	key_cursor_write(&query->cursor, after);
-	body = json_pack("{ss sb sb}", "after", after, "count", query->is_count, "packed", true);
+	/* A page that is passed on as JSON must come in base64. */
+	body = json_pack("{ss sb sb sb}", "after", after, "count", query->is_count, "packed", true,
+			 "takes_bytes", !query->is_packed);
 	if (json_bytes_set(body, "prefix", query->prefix, query->prefix_size) != 0) {
 		admin_reply_error(reply, 500, "out of memory");
 	} else if (query->is_packed) {
@@ -318,7 +320,7 @@ static void find_page(struct migration_routes *routes, struct key_query *query,
 	owner = membership_find(routes_members(routes), id);
 	if (id == routes_self(routes)->id) {
 		answer(routes, query, reply);
-		if (query->is_packed && !query->is_undecided)
+		if (query->is_packed && reply->status < 400)
 			json_object_set_new(
 				reply->json, "cluster_id",
 				hex_json(gossip_cluster_id(cluster_gossip(routes->cluster))));
@@ -360,7 +362,6 @@ const struct admin_route key_routes[] = {
 
 /* ---- from another member ---- */
 
-/* The relay carries nothing but JSON. */
 static void encode_packed(struct admin_reply *reply)
 {
 	json_t *packed = take_packed(reply->json);
@@ -404,9 +405,9 @@ void routes_keys_here(void *context, const struct admin_request *request, struct
 	else
 		admin_reply_error(reply, 400,
 				  "expected {\"after\": \"NEXT\", \"prefix\": \"...\"}");
-	if (query.is_packed)
-		encode_packed(reply);
-	else
+	if (!query.is_packed)
 		unpack(reply);
+	else if (!json_is_true(json_object_get(request->body, "takes_bytes")))
+		encode_packed(reply);
 	free(prefix);
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "controlplane/admin/admin_gather.h"
 #include "controlplane/admin/routes/inspection_parts.h"
 #include "controlplane/util/json_bytes.h"
 #include "controlplane/table/contract.h"
@@ -144,8 +145,8 @@ json_t *hot_keys_merge_json(const json_t *answers)
 	const json_t *answer;
 	size_t i;
 
-	json_array_foreach(answers, i, answer) per_second += json_number_value(
-		json_object_get(json_object_get(answer, "body"), "operations_per_s"));
+	json_array_foreach(answers, i, answer) per_second +=
+		json_number_value(admin_gather_field(answer, "operations_per_s"));
 	return json_pack(
 		"{sf so so}", "operations_per_s", per_second, "keys",
 		inspection_merge_lists(answers, "keys", "per_second", nullptr, HOT_KEYS_MAX),

@@ -14,10 +14,13 @@ static constexpr uint64_t NOW_MS = 1000;
 static char *print(const uint8_t *packed, size_t packed_size)
 {
 	json_t *page = json_pack("{sI ss}", "now_ms", (json_int_t)NOW_MS, "next", "1.0.0.0");
+	size_t size;
 	char *text;
 
 	json_bytes_set_base64(page, "packed", packed, packed_size);
-	text = key_json_print(page, &(size_t){});
+	text = key_json_print(page, &size);
+	if (text)
+		text[size] = '\0';
 	json_decref(page);
 	return text;
 }
@@ -57,6 +60,25 @@ static void a_page_looks_like_every_other_reply(void)
 	expect_the_text_of_jansson(256);
 }
 
+/* These entries make the longest text for their size. */
+static void keys_of_escapes_with_the_largest_numbers_fit(void)
+{
+	uint8_t key[UINT8_MAX], packed[40 * KEY_PACK_ENTRY_SIZE_MAX];
+
+	memset(key, 0x1f, sizeof(key));
+	for (uint32_t size = 0; size <= UINT8_MAX; size++) {
+		uint8_t *end = packed;
+
+		for (uint32_t i = 0; i < 40; i++)
+			end = key_pack_write(end, &(struct key_entry){ 1, NOW_MS - 1, UINT32_MAX,
+								       (uint8_t)size, key });
+		char *text = print(packed, (size_t)(end - packed));
+
+		CU_ASSERT_FATAL(text && strstr(text, "18446744073709551615\n    }\n  ],"));
+		free(text);
+	}
+}
+
 static void a_page_that_is_cut_off_has_no_text(void)
 {
 	CU_ASSERT_PTR_NULL(print((const uint8_t[KEY_PACK_HEAD_SIZE]){}, KEY_PACK_HEAD_SIZE - 1));
@@ -66,6 +88,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_page_looks_like_every_other_reply),
+		UNIT_TEST(keys_of_escapes_with_the_largest_numbers_fit),
 		UNIT_TEST(a_page_that_is_cut_off_has_no_text),
 		{},
 	};

@@ -248,6 +248,23 @@ static void a_walk_begins_anew_at_another_epoch_and_stays_within_the_slots_there
 	unit_dataplane_destroy(&dataplane);
 }
 
+static void a_count_does_not_go_on_within_a_partition_that_has_moved(void)
+{
+	begin();
+	fill(0, 4, 0);
+	for (uint32_t i = 0; i < 4; i++) {
+		const uint32_t slot = i / 2 * 3, epoch = EPOCH + i % 2;
+		struct key_query query = { .cursor = { PARTITION, slot, 5, EPOCH },
+					   .prefix = "k",
+					   .prefix_size = 1,
+					   .is_count = true };
+
+		json_decref(next_page(&query, epoch));
+		CU_ASSERT_EQUAL(query.is_outdated, slot > 0 && epoch != EPOCH);
+	}
+	unit_dataplane_destroy(&dataplane);
+}
+
 static void a_cursor_is_four_numbers(void)
 {
 	static const char *const others[] = {
@@ -271,6 +288,7 @@ int main(void)
 		UNIT_TEST(keys_are_counted_by_what_they_begin_with),
 		UNIT_TEST(expired_items_are_left_out_and_others_tell_their_time),
 		UNIT_TEST(a_walk_begins_anew_at_another_epoch_and_stays_within_the_slots_there_are),
+		UNIT_TEST(a_count_does_not_go_on_within_a_partition_that_has_moved),
 		UNIT_TEST(a_cursor_is_four_numbers),
 		UNIT_TEST(a_page_goes_on_into_the_partitions_that_the_node_may_list),
 		UNIT_TEST(packed_pages_have_each_key_once_with_its_expiry),
