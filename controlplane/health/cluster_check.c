@@ -241,7 +241,7 @@ static void check_awaited(struct findings *f)
 				"reach its cluster.listen: repair the network, or run godwitctl "
 				"partition claim %u --accept-data-loss",
 				untold->node.name, p, p);
-		else if (holder && !cluster_is_changing_places(f->cluster, p))
+		else if (holder)
 			cluster_check_found(f, "awaited",
 					    "this node owns partition %u, but the dead member %s "
 					    "may have its data: start that member again, remove it "

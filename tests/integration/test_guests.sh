@@ -103,7 +103,7 @@ test_every_port_serves_guests_inside_and_only_users_outside() {
 
 	cp "$WORK/secrets/users" "$WORK/users.good"
 	echo garbage >>"$WORK/secrets/users"
-	wait_until 10 eval 'ctl a cluster check 2>/dev/null | grep -q "^problem .*would not start again"'
+	wait_until 10 eval 'ctl a cluster check 2>/dev/null | grep -q "^notice .*would not start again"'
 	expect_equal "exit codes of the checks beside a bad file" "$(code_of ctl a cluster check) $(code_of ctl a cluster check --strict)" "0 1"
 	cp "$WORK/users.good" "$WORK/secrets/users"
 

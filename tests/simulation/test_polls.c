@@ -266,9 +266,9 @@ static void cut_off_the_source(void *context, struct sim *sim)
 	CU_ASSERT(recovery_is_lost_here(cluster, 0));
 	CU_ASSERT_PTR_NOT_NULL(recovery_find_possible_holder(cluster, 0));
 	count = cluster_check(cluster, problems);
-	CU_ASSERT(count > 0);
-	for (uint32_t i = 0; i < count; i++)
-		CU_ASSERT_STRING_NOT_EQUAL(problems[i].kind, "awaited");
+	CU_ASSERT_PTR_NOT_NULL(cluster_problem_find(problems, count, "unserved"));
+	CU_ASSERT_PTR_NULL(cluster_problem_find(problems, count, "awaited"));
+	CU_ASSERT_FALSE(recovery_lacks_items(cluster, 0));
 	sim_repair(sim);
 }
 

@@ -58,11 +58,11 @@ RESTART_SCENE(a_hand_over_of_a_single_copy_is_no_outage, .copies = 1)
 
 RESTART_SCENE(a_failover_is_an_outage_but_awaits_no_snapshot, .copies = 2)
 {
-	cut_off(sim, 1);
+	sim_crash_node(sim, 1);
+	RUN_UNTIL(sim, 5000, has_finding(cluster_at(sim, 0), "unserved"));
 	watch_new_owners(sim, 10);
-	CU_ASSERT(unserved_count > 0);
 	CU_ASSERT_EQUAL(awaited_count, 0);
-	sim_mend(sim);
+	start_all(sim);
 }
 
 int main(void)

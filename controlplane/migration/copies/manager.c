@@ -227,6 +227,14 @@ static bool is_in_hand_over(const struct replica *replica)
 	return replica->is_parking || hand_over_is_released(replica);
 }
 
+/* A successor stays a backup until its owner releases it, however long that takes. */
+static bool may_take_over(const struct replica *replica)
+{
+	if (replica_is(replica, MANAGER_FOLLOWING) || replica_is(replica, MANAGER_CLOSED))
+		return replica->entry.epoch != 0;
+	return replica_is(replica, MANAGER_CLAIMING) || replica_is(replica, MANAGER_PROMOTING);
+}
+
 static bool is_handing_over(const struct replica_manager *manager, const struct replica *replica)
 {
 	const uint64_t since_ms = replica_is(replica, MANAGER_OWNING) ? 0 : replica->since_ms;
@@ -286,9 +294,7 @@ static void run_one(struct replica_manager *manager, struct replica *replica)
 	spare_room_count(manager, replica);
 	cluster_note_hand_over(manager->options.cluster, replica->partition,
 			       is_in_hand_over(replica));
-	cluster_note_takeover(manager->options.cluster, replica->partition,
-			      replica_is(replica, MANAGER_CLAIMING) ||
-				      replica_is(replica, MANAGER_PROMOTING));
+	cluster_note_takeover(manager->options.cluster, replica->partition, may_take_over(replica));
 	plan_run(manager, replica);
 }
 

@@ -27,6 +27,8 @@ static struct node sample(void)
 		.health = { .troubles = NODE_TROUBLE_FENCED,
 			    .counts_filed = true,
 			    .filed_count = 21,
+			    .copy_kib = 4000,
+			    .arriving_permille = 1500,
 			    .loss_count = 2,
 			    .losses = { { 7, 70 }, { 8, 80 } } },
 		.map_version = 64,
