@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "controlplane/util/pipe_copy.h"
-#include "controlplane/util/text_file.h"
+#include "dataplane/access/access_text_file.h"
 
 #define WORDS_SOURCE "--memcached"
 #define LINE_SIZE 1024u

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "controlplane/util/secret_file.h"
-#include "controlplane/util/text_file.h"
+#include "dataplane/access/access_text_file.h"
 
 static bool add_user(struct users *users, const struct secret_line *line)
 {

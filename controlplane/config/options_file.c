@@ -8,7 +8,8 @@
 
 #include "controlplane/config/options.h"
 #include "controlplane/util/pipe_copy.h"
-#include "controlplane/util/text_file.h"
+#include "controlplane/util/printable.h"
+#include "dataplane/access/access_text_file.h"
 
 #define KEY_SIZE 128u
 #define LIST_SIZE 1280u /* a list as one text */

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "controlplane/util/text_file.h"
+#include "dataplane/access/access_text_file.h"
 #include "storage/memory/database.h"
 
 struct word {

@@ -11,8 +11,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "controlplane/util/text_file.h"
 #include "controlplane/util/timed_read.h"
+#include "dataplane/access/access_text_file.h"
 #include "dataplane/wire/wire_node_address.h"
 
 /* X509_check_ip_asc() returns this for a name. */

@@ -3,7 +3,7 @@
 #include "controlplane/config/command_line.h"
 #include "controlplane/config/options_machine.h"
 #include "controlplane/daemon/host/dataplane_options.h"
-#include "controlplane/util/text_file.h"
+#include "dataplane/access/access_text_file.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_machine.h"
 

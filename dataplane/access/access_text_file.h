@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The rules for the small text files that people write: secrets, users and memcached's arguments. */
-#ifndef CONTROLPLANE_UTIL_TEXT_FILE_H
-#define CONTROLPLANE_UTIL_TEXT_FILE_H
+#ifndef DATAPLANE_ACCESS_ACCESS_TEXT_FILE_H
+#define DATAPLANE_ACCESS_ACCESS_TEXT_FILE_H
 
 #include <ctype.h>
 #include <stdint.h>
 #include <string.h>
 
-#include "controlplane/util/printable.h"
+#include "dataplane/access/access_utf8.h"
 
 /* Returns 3 if the text begins with the byte order mark of UTF-8, which is no part of it, or 0. */
 static inline size_t text_file_mark_size(const char *text, size_t size)
@@ -21,7 +21,7 @@ static inline size_t text_file_mark_size(const char *text, size_t size)
 [[nodiscard]] static inline const char *text_file_check(const char *text, size_t size,
 							uint32_t *line)
 {
-	const size_t utf8_size = printable_utf8_size(text, size);
+	const size_t utf8_size = utf8_valid_size(text, size);
 
 	*line = 1;
 	for (size_t i = 0; i < size; i++) {
