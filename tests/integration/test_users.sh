@@ -60,7 +60,7 @@ test_godwitctl_makes_the_files_and_checks_them() {
 	openssl verify -x509_strict -purpose sslserver -CAfile "$WORK/ca.pem" "$WORK/node.pem" >"$WORK/output"
 	secret=$(ctl a user add "$WORK/users" app write app:)
 	ctl a user add "$WORK/users" ann read --all-keys --certificate
-	expect_match "a second line" "$(ctl a user add "$WORK/users" app read app: 2>&1)" 'app exists, and its earlier lines keep their rights'
+	expect_match "a second line" "$(ctl a user add "$WORK/users" app write app: 2>&1)" 'app exists, and its earlier lines stay valid'
 	ctl a secure client "$WORK" ann >"$WORK/output"
 	kept=$(cat "$WORK"/{ca.pem,cluster.key,users})
 	expect_equal "a pattern" "$(code_of ctl a user add "$WORK/users" bob write 'b:*')" 2
@@ -87,6 +87,27 @@ test_godwitctl_makes_the_files_and_checks_them() {
 	tls_node --set users.file="$WORK/users" --set admin.listen=off --set data.clear=allow
 	expect_match "ports" "$(ctl a cluster check --wide --strict | grep ^advice)" '^advice +godwit: the UDP data port 127.0.0.1:7700 is open[a-zA-Z,: ]* data.clear to refuse$'
 	node_stop a/1
+}
+
+test_a_second_secret_has_the_right_and_the_keys_of_the_first() {
+	local users=$WORK/users before grant
+	"$GODWITCTL" user add "$users" webshop admin >"$WORK/output" 2>&1
+	printf 'web\twrite  certificate\tcart: a%%20b\r\n' >>"$users"
+	before=$(cat "$users")
+	for grant in admin read 'read cart: a%20b' 'write cart:' 'write cart: a%20b c' 'write --all-keys' --all-keys; do
+		# shellcheck disable=SC2086 # The grant has several words.
+		expect_equal "exit code of $grant" "$(code_of "$GODWITCTL" user add "$users" web $grant)" 2
+		expect_match "the refusal of $grant" "$(cat "$WORK/output")" "^[^:]*: web exists with 'write.*cart: a%20b'.* leave the right and the keys out"
+	done
+	expect_match "a new user without a right" "$("$GODWITCTL" user add "$users" we 2>&1)" 'there is no user we yet'
+	expect_equal "the file after the refusals" "$(cat "$users")" "$before"
+	for grant in '' write 'write a%20b c%61rt:'; do
+		# shellcheck disable=SC2086
+		expect_match "the secret of '$grant'" "$("$GODWITCTL" user add "$users" web $grant 2>"$WORK/output")" '^[0-9a-f]{64}$'
+		! grep -q 'has no keys' "$WORK/output" || fail "a warning about the keys"
+	done
+	expect_equal "the lines" "$(tail -n 3 "$users" | awk '{ $3 = "-"; print }' | paste -sd,)" \
+		'web write - cart: a%20b,web write - cart: a%20b,web write - a%20b c%61rt:'
 }
 
 # shows_secrets "SECRET..." [OPTION]: compares the column SECRET of `clients`.

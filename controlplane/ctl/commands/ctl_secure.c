@@ -9,6 +9,7 @@
 #include "controlplane/config/users_file.h"
 #include "controlplane/ctl/setup/first_options.h"
 #include "controlplane/ctl/setup/secure_files.h"
+#include "controlplane/ctl/setup/user_grant.h"
 #include "controlplane/util/printable.h"
 #include "dataplane/access/access_users.h"
 
@@ -251,9 +252,11 @@ static enum ctl_exit run_client(struct ctl *ctl, int argc, char **argv)
 	return code;
 }
 
-/* Returns the line for the file, which the caller frees; NULL without memory. argv is FILE NAME RIGHT PREFIX..., from 1 on. */
+/* Returns the line for the file, which the caller frees; NULL without memory. argv is FILE NAME [RIGHT [PREFIX...]], from 1 on.
+ * 'present' supplies what the arguments leave out.
+ */
 static char *make_line(int argc, char **argv, const char *proof, const char *alternative_name,
-		       bool has_all_keys)
+		       bool has_all_keys, const struct user_grant *present)
 {
 	char *line = NULL;
 	size_t size;
@@ -261,18 +264,33 @@ static char *make_line(int argc, char **argv, const char *proof, const char *alt
 
 	if (!out)
 		return NULL;
-	fprintf(out, "%s %s %s%s%s", argv[2], argv[3],
+	fprintf(out, "%s %s %s%s%s", argv[2], argc > 3 ? argv[3] : present->right,
 		alternative_name ? USERS_FILE_ALTERNATIVE_NAME : proof,
 		alternative_name ? alternative_name : "", has_all_keys ? " *" : "");
+	if (!has_all_keys && argc <= 4)
+		fputs(present->keys, out);
 	for (int i = 4; i < argc; i++)
 		fprintf(out, " %s", argv[i]);
 	fclose(out);
 	return line;
 }
 
+/* A new user needs a right. Its grant stays empty. */
+static enum ctl_exit find_grant(struct ctl *ctl, int argc, char **argv, struct user_grant *present)
+{
+	struct secret_file file;
+	const int result = secret_file_read(&file, argv[1], SECRET_FILE_START_MS);
+
+	if ((result == 0 && user_grant_find(present, file.text, file.size, argv[2])) || argc > 3)
+		return CTL_OK;
+	if (result != 0)
+		return command_fail(ctl, CTL_ERROR, "cannot read %s: %s", argv[1], file.problem);
+	return command_usage(ctl, "there is no user %s yet, so give it a right", argv[2]);
+}
+
 static enum ctl_exit check_user(struct ctl *ctl, int argc, char **argv, bool has_all_keys)
 {
-	if (argc < 4)
+	if (argc < 3)
 		return command_usage(ctl, "expected a file, a name and a right");
 	if (has_all_keys && argc > 4)
 		return command_usage(ctl, "a user with all keys takes no prefix");
@@ -293,6 +311,7 @@ static enum ctl_exit run_add(struct ctl *ctl, int argc, char **argv)
 	bool has_certificate = command_take_word(&argc, argv, "--certificate") || name;
 	bool has_all_keys = command_take_word(&argc, argv, "--all-keys");
 	struct secure_secret secret = { .proof = "certificate" };
+	struct user_grant present = {};
 	enum ctl_exit code;
 	bool is_new_file;
 	char *line;
@@ -301,6 +320,8 @@ static enum ctl_exit run_add(struct ctl *ctl, int argc, char **argv)
 		return CTL_USAGE;
 	has_all_keys |= argc > 3 && strcmp(argv[3], "admin") == 0;
 	code = check_user(ctl, argc, argv, has_all_keys);
+	if (code == CTL_OK)
+		code = find_grant(ctl, argc, argv, &present);
 	is_new_file = code == CTL_OK && access(argv[1], F_OK) != 0;
 	if (code == CTL_OK && name && (!name[0] || name[0] == '-' || strpbrk(name, " \t\r\n")))
 		code = command_usage(ctl, "--alternative-name takes a URI or a DNS name");
@@ -308,7 +329,7 @@ static enum ctl_exit run_add(struct ctl *ctl, int argc, char **argv)
 		code = secure_secret_make(ctl, &secret);
 	if (code != CTL_OK)
 		return code;
-	line = make_line(argc, argv, secret.proof, name, has_all_keys);
+	line = make_line(argc, argv, secret.proof, name, has_all_keys, &present);
 	code = line ? secure_files_add_user(ctl, argv[1], line)
 		    : command_fail(ctl, CTL_ERROR, "out of memory");
 	free(line);
@@ -320,7 +341,7 @@ static enum ctl_exit run_add(struct ctl *ctl, int argc, char **argv)
 			"%s is a new file with only this user; in the place of a node's file, it "
 			"would lock all others out",
 			argv[1]);
-	if (code == CTL_OK && !has_all_keys && argc == 4)
+	if (code == CTL_OK && !has_all_keys && argc <= 4 && !present.keys[0])
 		command_fail(ctl, code,
 			     "%s has no keys, so it can read only metrics and statistics", argv[2]);
 	return code;
@@ -379,10 +400,10 @@ const struct command commands_secure[] = {
 	  "Nodes accept it if tls.client_ca_file is the directory's ca.pem. godwitctl user add "
 	  "--certificate gives NAME its rights.\n",
 	  run_client, COMMAND_CHANGES },
-	{ "user add", "FILE NAME read|write|admin [--all-keys | PREFIX...]",
+	{ "user add", "FILE NAME [read|write|admin] [--all-keys | PREFIX...]",
 	  "add a user to a users.file, and print its secret",
 	  "The file keeps only a digest, so save the secret. For a name that exists, it adds a "
-	  "second secret.\n"
+	  "second secret with the same right and keys, which you can leave out.\n"
 	  "With --certificate the user has no secret, and is known by a certificate of that name.\n"
 	  "If the certificate has no common name, give its URI or DNS name by --alternative-name.\n"
 	  "Copy the file to every node, which reads it again by itself.\n",

@@ -19,6 +19,7 @@
 #include "controlplane/config/users_file.h"
 #include "controlplane/ctl/setup/cluster_key.h"
 #include "controlplane/ctl/setup/first_options.h"
+#include "controlplane/ctl/setup/user_grant.h"
 #include "controlplane/util/certificate.h"
 
 #define MODE_SECRET 0600
@@ -135,21 +136,37 @@ static bool has_user(const struct secret_file *file, const char *name, size_t na
 
 static enum ctl_exit append_line(struct ctl *ctl, struct secret_file *file, const char *line)
 {
-	const int name_size = (int)strcspn(line, " ");
 	const char *joint = file->size > 0 && file->text[file->size - 1] != '\n' ? "\n" : "";
 	size_t room = sizeof(file->text) - file->size;
 	size_t size = (size_t)snprintf(file->text + file->size, room, "%s%s\n", joint, line);
 
 	if (size >= room)
 		return command_fail(ctl, CTL_ERROR, "a file of users may have at most 16 KiB");
-	if (has_user(file, line, (size_t)name_size))
-		command_fail(ctl, CTL_OK,
-			     "%.*s exists, and its earlier lines keep their rights; user remove "
-			     "ends all "
-			     "lines, and with --old-secrets only the secrets before the last one",
-			     name_size, line);
 	file->size += size;
 	return CTL_OK;
+}
+
+/* A client that changes to a second secret must neither lose nor gain a right by that. */
+static enum ctl_exit append_same_grant(struct ctl *ctl, struct secret_file *file, const char *line)
+{
+	struct user_grant present, wanted;
+	char name[USER_NAME_SIZE_MAX + 1];
+
+	snprintf(name, sizeof(name), "%.*s", (int)strcspn(line, " "), line);
+	if (!user_grant_find(&present, file->text, file->size, name))
+		return append_line(ctl, file, line);
+	if (!user_grant_find(&wanted, line, strlen(line), name) ||
+	    !user_grant_equals(&present, &wanted))
+		return command_fail(ctl, CTL_USAGE,
+				    "%s exists with '%s%s', which a second secret or certificate "
+				    "must have too: leave the right and the keys out. To change "
+				    "them, edit the user's lines in the file",
+				    name, present.right, present.keys);
+	command_fail(ctl, CTL_OK,
+		     "%s exists, and its earlier lines stay valid; user remove --old-secrets ends "
+		     "the secrets before the last one",
+		     name);
+	return append_line(ctl, file, line);
 }
 
 /* Cuts the line out of the text, so that secret_line_next() goes on with the line after it. */
@@ -212,7 +229,8 @@ static enum ctl_exit rewrite_users(struct ctl *ctl, const char *path, change_fn 
 	enum ctl_exit code;
 	uint32_t line = 0;
 
-	if (result != 0 && !(result == -ENOENT && change == append_line))
+	if (result != 0 &&
+	    !(result == -ENOENT && (change == append_line || change == append_same_grant)))
 		return command_fail(ctl, CTL_ERROR, "cannot read %s: %s", path, file.problem);
 	code = change(ctl, &file, argument);
 	if (code != CTL_OK)
@@ -244,13 +262,19 @@ static enum ctl_exit change_users(struct ctl *ctl, const char *path, change_fn *
 	return code;
 }
 
-enum ctl_exit secure_files_add_user(struct ctl *ctl, const char *path, const char *line)
+static enum ctl_exit add_line(struct ctl *ctl, const char *path, change_fn *append,
+			      const char *line)
 {
 	uint32_t number;
 	const char *problem = judge_users(line, strlen(line), &number);
 
 	return problem ? command_fail(ctl, CTL_USAGE, "%s", problem)
-		       : change_users(ctl, path, append_line, line);
+		       : change_users(ctl, path, append, line);
+}
+
+enum ctl_exit secure_files_add_user(struct ctl *ctl, const char *path, const char *line)
+{
+	return add_line(ctl, path, append_same_grant, line);
 }
 
 enum ctl_exit secure_files_remove_user(struct ctl *ctl, const char *path, const char *name)
@@ -431,7 +455,7 @@ static enum ctl_exit make_user(struct ctl *ctl, const char *folder, const char *
 	if (code != CTL_OK)
 		return code;
 	snprintf(line, sizeof(line), "%s %s %s *%s", name, right, secret.proof, comment);
-	return secure_files_add_user(ctl, join(path, folder, "/", "users"), line);
+	return add_line(ctl, join(path, folder, "/", "users"), append_line, line);
 }
 
 bool secure_files_are_complete(const char *folder)
@@ -564,7 +588,7 @@ enum ctl_exit secure_files_init_cluster(struct ctl *ctl, const struct first_conf
 	if (code == CTL_OK && !has_file(config->folder, "app.secret"))
 		code = make_user(ctl, config->folder, "app", "write", "");
 	if (code == CTL_OK && has_trust && !is_open)
-		code = secure_files_add_user(ctl, path, USERS_FILE_OPEN_LINE);
+		code = add_line(ctl, path, append_line, USERS_FILE_OPEN_LINE);
 	if (code != CTL_OK)
 		return code;
 	text = compose(config, first_config_write);

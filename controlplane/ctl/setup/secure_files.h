@@ -34,7 +34,7 @@ enum ctl_exit secure_files_change_hosts(struct ctl *ctl, const struct first_conf
 /* Makes client-NAME.pem in such a folder, with a certificate and its key. */
 enum ctl_exit secure_files_certify(struct ctl *ctl, const char *folder, const char *name);
 
-/* Adds 'line' to the file of users, which is made if it is missing. */
+/* Adds 'line' to the file of users, which is made if it is missing. CTL_USAGE: its name has another right or other keys there. */
 enum ctl_exit secure_files_add_user(struct ctl *ctl, const char *path, const char *line);
 
 /* Removes all lines of that name. CTL_NO: there is none. */
