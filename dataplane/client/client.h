@@ -7,6 +7,7 @@
 
 #include "dataplane/client/client_address.h"
 #include "dataplane/client/client_collect.h"
+#include "dataplane/client/client_denial.h"
 #include "dataplane/client/client_hold.h"
 #include "dataplane/client/client_known.h"
 #include "dataplane/client/client_login.h"
@@ -60,6 +61,7 @@ struct godwit {
 	struct client_known known;
 	struct client_seeds seeds;
 	struct client_login login;
+	struct client_denials denials;
 	uint32_t greeted;  /* seeds and nodes so far, to go on from there */
 	uint64_t heard_us; /* when a server answered last */
 	/* The handle continues the search of one that has failed to open. */

@@ -20,7 +20,7 @@ enum godwit_status client_cluster_create(struct godwit_cluster **created, const 
 					 struct godwit_security *security,
 					 const struct client_world *world)
 {
-	struct godwit_cluster *cluster = calloc(1, sizeof(*cluster));
+	struct godwit_cluster *cluster = calloc(1, sizeof(*cluster) + strlen(seeds ?: "") + 1);
 
 	*created = NULL;
 	if (!cluster)
@@ -32,6 +32,7 @@ enum godwit_status client_cluster_create(struct godwit_cluster **created, const 
 	client_seeds_look_up(&cluster->seeds, world, false);
 	cluster->references = 1;
 	cluster->security = cluster->login.security = security;
+	cluster->login.seeds = memcpy(cluster->seeds_text, seeds, strlen(seeds) + 1);
 	*created = cluster;
 	return GODWIT_OK;
 }
@@ -213,13 +214,18 @@ bool client_cluster_log_in(struct godwit_cluster *cluster, struct client_login *
 	bool is_new, is_of_another;
 
 	if (!try_lock(&cluster->login_lock)) {
-		stand_back(login, pause_us, now_us);
+		if (now_us >= login->fetch_us)
+			stand_back(login, pause_us, now_us);
+		login->check_us = now_us + MAX(login->pause_us, CLIENT_LOGIN_POLL_US);
 		return false;
 	}
-	/* A handle that comes with the newest ticket wants a newer one. */
-	if (shared->status == GODWIT_OK && (atomic_exchange(&cluster->has_new_node, false) ||
-					    login->fetched_us == shared->fetched_us))
+	/* A handle that has the newest ticket, and has moved its next fetch forward, wants a newer one. */
+	if (shared->status == GODWIT_OK &&
+	    (atomic_exchange(&cluster->has_new_node, false) ||
+	     (login->fetched_us == shared->fetched_us && login->fetch_us < shared->fetch_us)))
 		client_login_doubt(shared);
+	if (login->wants_check)
+		shared->check_us = 0;
 	is_of_another = shared->status == GODWIT_BUSY && now_us < shared->fetch_us;
 	shared->cluster_tag =
 		cluster->tag != WIRE_CLUSTER_UNTOLD ? cluster->tag : cluster->chosen_tag;

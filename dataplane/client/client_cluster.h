@@ -67,6 +67,8 @@ struct godwit_cluster {
 	struct client_login login;
 	/* A node has joined, and the next ticket will say where it takes logins. */
 	atomic_bool has_new_node;
+	/* This is the text of 'seeds'. */
+	char seeds_text[];
 };
 
 /* godwit_cluster_create() in a world of the caller's. */

@@ -104,6 +104,22 @@ void client_session_leave_all(struct godwit *client)
 			client_session_leave(client, at);
 }
 
+bool client_session_end_greetings(struct godwit *client)
+{
+	struct client_session *session;
+	bool is_proving = false;
+
+	TAILQ_FOREACH (session, &client->active, active_link) {
+		is_proving |= session->state == CLIENT_SESSION_PROVING && session->key.key;
+		if (session->state != CLIENT_SESSION_GREETING)
+			continue;
+		/* A session that is being renewed has its former key until the proof. */
+		session->state = session->is_renewing ? CLIENT_SESSION_OPEN : CLIENT_SESSION_IDLE;
+		client_session_leave(client, session);
+	}
+	return is_proving && !client->is_refused;
+}
+
 /* When the node of 'session' was started again, at the latest, by this client's clock; CLIENT_FOREVER when that is not
  * known, or it may be another node that answers at the address now.
  */
@@ -312,7 +328,10 @@ void client_session_use_new_ticket(struct godwit *client)
 			if (at->state == CLIENT_SESSION_OPEN) {
 				client_session_activate(client, at);
 			} else if (at->state == CLIENT_SESSION_PROVING) {
-				/* A node keeps the key of the first HELLO with a nonce, so this takes a new nonce. */
+				/* A node keeps the key of the first HELLO with a nonce, so this takes a new nonce.
+				 * If it has granted that HELLO, the session with a former secret has to be replaced.
+				 */
+				at->is_renewing |= at->ticket_us < client->login.secret_us;
 				at->hello_count = 0;
 				greet(client, at);
 			}

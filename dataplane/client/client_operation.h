@@ -69,6 +69,7 @@ struct client_operation {
 	struct client_request *request; /* which it is in, or NULL */
 	uint32_t request_index;         /* its place among the request's operations */
 	bool is_unrouted;               /* it waits for a route */
+	bool is_denied;                 /* It waits there for a new secret: see client_denial.h. */
 	uint8_t opcode;
 	bool is_write;
 	bool is_alone;              /* to be sent in a datagram of its own */

@@ -275,6 +275,8 @@ static void conclude(struct godwit *client, const struct client_request *request
 	struct wire_reply_op queried;
 	uint64_t sent_us;
 
+	if (reply->status == WIRE_DENIED && client_denial_hold(client, request->session, operation))
+		return;
 	if (!operation->query || wire_status_is_refusal(reply->status)) {
 		take_reply(client, request, operation, reply);
 		return;

@@ -592,6 +592,18 @@ static bool is_busy(const struct client_session *session)
 	       client_path_due_us(session) != CLIENT_FOREVER;
 }
 
+/* Returns whether the outcome of some write may still be asked of the session's node. */
+static bool may_query(const struct godwit *client, const struct client_session *session)
+{
+	const struct client_operation *operation;
+
+	TAILQ_FOREACH (operation, &client->live, live_link) {
+		if (operation->query)
+			return true;
+	}
+	return !TAILQ_EMPTY(&session->orphans);
+}
+
 void client_session_tick(struct godwit *client, struct client_session *session)
 {
 	if (session->state == CLIENT_SESSION_GREETING || session->state == CLIENT_SESSION_PROVING)
@@ -605,6 +617,11 @@ void client_session_tick(struct godwit *client, struct client_session *session)
 	tick_overtaken(client, session);
 	tick_lists(client, session);
 	if (must_renew(client, session)) {
+		/* A node that does not know the new secret yet refuses the handshake, and would go on
+		 * listing the former one.
+		 */
+		if (session->ticket_us < client->login.secret_us && !may_query(client, session))
+			client_session_leave(client, session);
 		session->state = CLIENT_SESSION_IDLE;
 		session->is_renewing = client->login.security != NULL;
 		if (session->queue_count || session->is_renewing)

@@ -154,6 +154,11 @@ void client_session_leave(struct godwit *client, struct client_session *session)
 /* Tells all servers that their sessions are over: a datagram each, which may be lost. */
 void client_session_leave_all(struct godwit *client);
 
+/* Ends the handshakes that have sent no proof yet, and the sessions that these were to replace.
+ * Returns whether a proof has no answer yet, so that its node may have granted a session.
+ */
+bool client_session_end_greetings(struct godwit *client);
+
 /* Starts the handshake unless one is under way or done. */
 void client_session_start(struct godwit *client, struct client_session *session);
 

@@ -54,6 +54,7 @@ extern "C" {
 
 #define GODWIT_PORT_DEFAULT 7700
 #define GODWIT_KEY_SIZE_MAX 250
+#define GODWIT_TIMEOUT_MS_DEFAULT 5000
 #define GODWIT_TIMEOUT_MS_MAX 25000
 #define GODWIT_TTL_MS_MAX UINT64_C(4294967295000) /* for godwit_operation_set_ttl() */
 #define GODWIT_NO_TTL 0u            /* as a ttl_ms: the item never expires */
@@ -110,7 +111,8 @@ struct godwit_options {
 	size_t struct_size; /* set by GODWIT_OPTIONS_INIT */
 
 	/* Each operation ends within this time, which includes its wait in the handle's queue. In an overload, one that has too
-	 * little time left ends earlier and unsent. At most GODWIT_TIMEOUT_MS_MAX. Default 1000.
+	 * little time left ends earlier and unsent. At most GODWIT_TIMEOUT_MS_MAX. The default,
+	 * GODWIT_TIMEOUT_MS_DEFAULT, outlasts the failover from a dead host.
 	 */
 	uint32_t timeout_ms;
 
@@ -231,7 +233,8 @@ GODWIT_API enum godwit_status godwit_cluster_open(struct godwit **client,
 /* Handles that are open keep working, and the last one frees the cluster. Accepts NULL. */
 GODWIT_API void godwit_cluster_release(struct godwit_cluster *cluster);
 
-/* Closes the handle and tells the servers, without waiting. Pending operations end, and their
+/* Closes the handle and tells the servers. Only a sealed handle in the middle of a handshake waits
+ * for that, for a round trip and at most 100 ms. Pending operations end, and their
  * callbacks are called: with GODWIT_UNKNOWN for writes that were sent, with GODWIT_CLOSED for all
  * others. Accepts NULL. Must not be called from a callback.
  */

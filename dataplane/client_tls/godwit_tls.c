@@ -16,9 +16,11 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "dataplane/client/client_default.h"
 #include "dataplane/client/client_login.h"
 #include "dataplane/client_tls/tls_exit.h"
 #include "dataplane/client_tls/tls_key.h"
+#include "dataplane/client_tls/tls_secret.h"
 #include "dataplane/crypto/crypto_client_access.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_node_address.h"
@@ -26,6 +28,8 @@
 
 /* A login has this many given addresses at most, and as many that a ticket has named. */
 #define ADMINS_MAX 16u
+/* A given host without a port takes two entries. */
+#define ENTRIES_MAX (3 * ADMINS_MAX)
 #define ERROR_SIZE 512u
 #define HOST_SIZE 256u
 /* The HTTP request and its reply must each fit this many bytes. */
@@ -44,6 +48,8 @@ struct admin {
 	uint16_t port;
 	/* A ticket has named this address, and the application has not. */
 	bool is_learned;
+	/* The application has named no port, so this is one of the two usual ones. */
+	bool is_guessed;
 
 	/* This is the TLS connection of the running request for a ticket, or NULL. The fields below
 	 * belong to that request.
@@ -68,7 +74,7 @@ struct tls_login {
 	/* Each key gets a copy of this. */
 	struct seal_cipher *cipher;
 	/* The first 'given_count' are the application's. */
-	struct admin admins[2 * ADMINS_MAX];
+	struct admin admins[ENTRIES_MAX];
 	uint32_t given_count;
 	uint32_t admin_count;
 	/* The running fetch wants a ticket of the cluster with this tag, unless it is 0. */
@@ -85,7 +91,11 @@ struct tls_login {
 	 * ticket.
 	 */
 	bool is_denied;
-	char *secret, *ca_file, *cert_file, *key_file;
+	/* The last fetch has brought a ticket, and no other has begun. */
+	bool is_logged_in;
+	_Atomic uint32_t ticket_count;
+	struct tls_secret secret;
+	char *ca_file, *cert_file, *key_file;
 	uint32_t lifetime_s;
 	char error[ERROR_SIZE];
 	/* Other threads read this copy of 'error'. Its version is odd while it is being written. */
@@ -267,6 +277,7 @@ static int give_out(struct admin *admin)
 
 static int ask(const struct tls_login *login, struct admin *admin)
 {
+	const char *secret = login->secret.sent.text;
 	char body[32], name[HOST_SIZE + 8];
 	int size;
 
@@ -275,8 +286,7 @@ static int ask(const struct tls_login *login, struct admin *admin)
 			"POST /v1/tickets HTTP/1.0\r\nHost: %s\r\n%s%s%sContent-Type: "
 			"application/json\r\nContent-Length: %zu\r\n\r\n%s",
 			node_address_join(admin->host, admin->port, name, sizeof(name)),
-			login->secret ? "Authorization: Bearer " : "",
-			login->secret ? login->secret : "", login->secret ? "\r\n" : "",
+			secret[0] ? "Authorization: Bearer " : "", secret, secret[0] ? "\r\n" : "",
 			strlen(body), body);
 	size = SSL_write(admin->ssl, admin->text, size);
 	explicit_bzero(admin->text, sizeof(admin->text));
@@ -343,6 +353,8 @@ static enum godwit_status read_reply(struct tls_login *login, const struct admin
 	    read_hex(value_of(body, "\"secret\""), ticket->secret, sizeof(ticket->secret)) ==
 		    sizeof(ticket->secret))
 		return read_cluster(login, admin, body);
+	if (status == 401 && login->secret.problem[0])
+		return fail(login, admin, GODWIT_DENIED, login->secret.problem);
 	if (status == 401)
 		message = "no user of its users.file has this secret or certificate";
 	snprintf(reason, sizeof(reason), "it answered %ld: %.*s", status,
@@ -373,6 +385,13 @@ static uint32_t patience_ms(const struct tls_login *login, const struct admin *a
 									     : SILENCE_MS_MAX;
 }
 
+/* A guessed port may serve HTTP in clear, which says nothing about the user. */
+static enum godwit_status status_of_tls_error(const struct admin *admin)
+{
+	return ERR_peek_error() && (admin->has_asked || !admin->is_guessed) ? GODWIT_DENIED
+									    : GODWIT_NO_SERVER;
+}
+
 static enum godwit_status step(struct tls_login *login, struct admin *admin,
 			       struct godwit_ticket *ticket)
 {
@@ -391,8 +410,7 @@ static enum godwit_status step(struct tls_login *login, struct admin *admin,
 		return fail(login, admin, admin->is_learned ? GODWIT_NO_SERVER : GODWIT_DENIED,
 			    X509_verify_cert_error_string(SSL_get_verify_result(admin->ssl)));
 	if (SSL_get_error(admin->ssl, result) != SSL_ERROR_WANT_READ)
-		return fail(login, admin, ERR_peek_error() ? GODWIT_DENIED : GODWIT_NO_SERVER,
-			    reason_of_openssl());
+		return fail(login, admin, status_of_tls_error(admin), reason_of_openssl());
 	if (!broken)
 		broken = give_out(admin);
 	admin->waited_ms += MIN(now_ms() - admin->stepped_ms, PAUSE_MS_COUNTED);
@@ -463,24 +481,42 @@ static uint32_t find_admin(const struct tls_login *login, const char *host, uint
 	return i;
 }
 
+enum admin_origin { ADMIN_GIVEN, ADMIN_OF_SEED, ADMIN_LEARNED };
+
+static void add_admin(struct tls_login *login, const char host[HOST_SIZE], uint16_t port,
+		      bool is_learned, bool is_guessed)
+{
+	struct admin *admin = &login->admins[login->admin_count];
+
+	if (find_admin(login, host, port) < login->admin_count)
+		return;
+	memcpy(admin->host, host, HOST_SIZE);
+	admin->fd = -1;
+	admin->port = port;
+	admin->is_learned = is_learned;
+	admin->is_guessed = is_guessed;
+	login->admin_count++;
+}
+
 /* Adds up to ADMINS_MAX addresses of a list. Returns false if one is malformed. */
-static bool add_admins(struct tls_login *login, const char *text, bool is_learned)
+static bool add_admins(struct tls_login *login, const char *text, enum admin_origin origin)
 {
 	struct text_list list = { .rest = text, .is_loose = true };
 
 	for (uint32_t i = 0; i < ADMINS_MAX && text_list_next(&list); i++) {
-		struct admin *admin = &login->admins[login->admin_count];
 		const char *at = list.entry + (strncasecmp(list.entry, "https://", 8) == 0 ? 8 : 0);
+		uint16_t port = origin == ADMIN_LEARNED ? GODWIT_ADMIN_PORT_DEFAULT : 0;
+		char host[HOST_SIZE] = "";
 
-		admin->fd = -1;
-		admin->port = GODWIT_ADMIN_PORT_DEFAULT;
-		admin->is_learned = is_learned;
 		if (!node_address_split(at, MIN(at + strcspn(at, "/"), list.entry + list.size),
-					admin->host, sizeof(admin->host), &admin->port))
+					host, sizeof(host), &port))
 			return false;
-		if (!is_learned ||
-		    find_admin(login, admin->host, admin->port) == login->admin_count)
-			login->admin_count++;
+		if (origin == ADMIN_OF_SEED || (origin == ADMIN_GIVEN && port == 0)) {
+			add_admin(login, host, GODWIT_ADMIN_PORT_DEFAULT, false, true);
+			add_admin(login, host, CLIENT_ADMIN_PORT_OF_INIT, false, true);
+		} else {
+			add_admin(login, host, port, origin == ADMIN_LEARNED, false);
+		}
 	}
 	return true;
 }
@@ -496,7 +532,7 @@ static void learn_admins(struct tls_login *login, const struct admin *admin)
 	memcpy(host, admin->host, sizeof(host));
 	if (login->named[0]) {
 		login->admin_count = login->given_count;
-		add_admins(login, login->named, true);
+		add_admins(login, login->named, ADMIN_LEARNED);
 	}
 	login->admin_at = MIN(find_admin(login, host, port), login->admin_count - 1);
 }
@@ -510,6 +546,8 @@ static enum godwit_status advance_all(struct tls_login *login, struct godwit_tic
 	bool is_running = false;
 	uint32_t new_turn;
 
+	if (login->asked == 0)
+		tls_secret_begin_fetch(&login->secret);
 	new_turn = login->asked;
 	login->asked += is_next_due(login);
 	for (uint32_t turn = 0; turn < login->asked; turn++) {
@@ -518,7 +556,8 @@ static enum godwit_status advance_all(struct tls_login *login, struct godwit_tic
 		if ((admin->ssl || turn == new_turn) && advance(login, admin, ticket)) {
 			end_fetch(login);
 			learn_admins(login, admin);
-			login->error[0] = '\0';
+			tls_secret_on_ticket(&login->secret);
+			login->ticket_count++;
 			return GODWIT_OK;
 		}
 		is_running |= admin->ssl != NULL;
@@ -539,7 +578,7 @@ static void end_inherited_fetch(struct tls_login *login)
 	if (login->process == getpid())
 		return;
 	login->process = getpid();
-	for (uint32_t i = 0; i < 2 * ADMINS_MAX && login->is_fetching; i++) {
+	for (uint32_t i = 0; i < ENTRIES_MAX && login->is_fetching; i++) {
 		login->admins[i].ssl = NULL;
 		login->admins[i].fd = -1;
 	}
@@ -555,17 +594,40 @@ static void tell_error(struct tls_login *login)
 	login->told_version++;
 }
 
+/* Takes the hosts of the client's seeds if the login has no addresses. Returns whether it has some then. */
+static bool find_admins(struct tls_login *login, const char *seeds)
+{
+	if (login->admin_count > 0)
+		return true;
+	add_admins(login, seeds, ADMIN_OF_SEED);
+	login->given_count = login->admin_count;
+	snprintf(login->error, sizeof(login->error), "%s",
+		 login->admin_count ? "" : "admin: expected HTTPS addresses, or a newer libgodwit");
+	return login->admin_count > 0;
+}
+
 static enum godwit_status fetch(struct godwit_security *security, struct godwit_ticket *ticket)
 {
 	struct tls_login *login = login_of(security);
-	enum godwit_status status;
+	struct client_login_note note = client_login_take_note(ticket);
+	enum godwit_status status = GODWIT_NO_SERVER;
 
 	if (!tls_exit_enter())
 		return GODWIT_NO_SERVER;
 	end_inherited_fetch(login);
 	login->is_fetching = true;
 	login->cluster_tag = client_login_wanted_tag(ticket);
-	status = advance_all(login, ticket);
+	if (note.is_check) {
+		note.secret_serial = tls_secret_check(&login->secret);
+	} else if (find_admins(login, note.seeds)) {
+		status = advance_all(login, ticket);
+		login->is_logged_in = status == GODWIT_OK;
+		note.secret_serial = login->secret.serial;
+	}
+	if (login->is_logged_in)
+		snprintf(login->error, sizeof(login->error), "%s", login->secret.problem);
+	if (note.mark)
+		client_login_put_note(ticket, note);
 	tell_error(login);
 	login->is_fetching = false;
 	tls_exit_leave();
@@ -584,17 +646,22 @@ static const char *check(struct tls_login *login, const struct godwit_login *giv
 {
 	const char *line_end = given->secret ? strpbrk(given->secret, "\r\n") : NULL;
 
-	if (!add_admins(login, given->admin, false) || login->admin_count == 0)
+	if (given->admin && (!add_admins(login, given->admin, ADMIN_GIVEN) || !login->admin_count))
 		return "admin: expected HTTPS addresses as HOST[:PORT], separated by commas";
 	login->given_count = login->admin_count;
-	if (!given->secret && !given->cert_file)
+	if (!given->secret && !given->secret_file && !given->cert_file)
 		return "a login needs a user's secret or a certificate";
+	if (given->secret && given->secret_file)
+		return "a login takes a secret or a secret file, not both";
 	if (line_end && line_end[strspn(line_end, "\r\n")])
 		return "the secret has more than one line";
-	if (given->secret && strlen(given->secret) > TEXT_SIZE / 2)
+	if (given->secret && strlen(given->secret) > SECRET_TOKEN_MAX)
 		return "the secret is too long";
-	return given->lifetime_s > TICKET_LIFETIME_S_MAX ? "lifetime_s: expected at most 3600"
-							 : NULL;
+	if (given->lifetime_s > TICKET_LIFETIME_S_MAX)
+		return "lifetime_s: expected at most 3600";
+	if (given->secret_file && !tls_secret_init_by_file(&login->secret, given->secret_file))
+		return login->secret.problem;
+	return NULL;
 }
 
 static enum godwit_status create(struct godwit_security **security,
@@ -618,12 +685,11 @@ static enum godwit_status create(struct godwit_security **security,
 		return GODWIT_INVALID_ARGUMENT;
 	login->lifetime_s = all.lifetime_s ? all.lifetime_s : TICKET_LIFETIME_S_MAX;
 	login->cipher = seal_cipher_create(SEAL_FASTEST);
-	if (!login->cipher || !copy(&login->secret, all.secret) ||
-	    !copy(&login->ca_file, all.ca_file) || !copy(&login->cert_file, all.cert_file) ||
-	    !copy(&login->key_file, all.key_file))
+	if (!login->cipher || !copy(&login->ca_file, all.ca_file) ||
+	    !copy(&login->cert_file, all.cert_file) || !copy(&login->key_file, all.key_file))
 		return GODWIT_NO_MEMORY;
-	if (login->secret)
-		login->secret[strcspn(login->secret, "\r\n")] = '\0';
+	if (all.secret)
+		tls_secret_init(&login->secret, all.secret);
 	login->error[0] = '\0';
 	ERR_clear_error();
 	context = create_context(login);
@@ -671,6 +737,11 @@ void godwit_tls_copy_error(const struct godwit_security *security, char *text, s
 	}
 }
 
+uint32_t godwit_tls_ticket_count(const struct godwit_security *security)
+{
+	return ((const struct tls_login *)security)->ticket_count;
+}
+
 void godwit_tls_destroy(struct godwit_security *security)
 {
 	struct tls_login *login = login_of(security);
@@ -681,9 +752,7 @@ void godwit_tls_destroy(struct godwit_security *security)
 	end_fetch(login);
 	seal_cipher_destroy(login->cipher);
 	tls_exit_leave();
-	if (login->secret)
-		explicit_bzero(login->secret, strlen(login->secret));
-	free(login->secret);
+	tls_secret_fini(&login->secret);
 	free(login->ca_file);
 	free(login->cert_file);
 	free(login->key_file);

@@ -7,9 +7,8 @@
  *     struct godwit_security *security;
  *     enum godwit_status status;
  *
- *     login.admin = "10.77.0.2:7781";
  *     login.ca_file = "ca.pem";
- *     login.secret = getenv("SHOP_SECRET");
+ *     login.secret_file = "app.secret";
  *     status = godwit_tls_create(&security, &login);
  *     if (status == GODWIT_OK)
  *             status = godwit_open_sealed(&client, "10.77.0.2", NULL, security);
@@ -39,7 +38,8 @@ struct godwit_login {
 
 	/* The admin.tls_listen of one or more nodes, each as "[https://]HOST[:PORT]", separated by commas. The first 16 are tried in
 	 * turn, and a silent one delays the next by at most 200 ms. The node's certificate has to name HOST. Each ticket
-	 * brings the addresses of the cluster's present members, which are tried as well.
+	 * brings the addresses of the cluster's present members, which are tried as well. A HOST without a PORT is tried
+	 * at 7780, as in the Helm chart, and at 7781, as after `godwitctl init`. Default: the hosts of the client's seeds
 	 */
 	const char *admin;
 	const char *ca_file; /* the CAs to trust. Default: those of the system */
@@ -50,9 +50,14 @@ struct godwit_login {
 	const char *key_file; /* Default: cert_file has the key, too */
 
 	uint32_t lifetime_s; /* of each ticket, 1..3600. Default 3600 */
+
+	/* A file with the user's secret, in the place of 'secret'. While handles are used, it is read once a second, and after a
+	 * denial. They change to a new secret without a failed operation, and keep the last one while the file is empty or missing.
+	 */
+	const char *secret_file;
 };
 /* clang-format off */
-#define GODWIT_LOGIN_INIT { sizeof(struct godwit_login), NULL, NULL, NULL, NULL, NULL, 0 }
+#define GODWIT_LOGIN_INIT { sizeof(struct godwit_login), NULL, NULL, NULL, NULL, NULL, 0, NULL }
 /* clang-format on */
 
 /* Makes what godwit_open_sealed() needs for one handle, or godwit_cluster_create() for all of its handles. Sends nothing. GODWIT_OK,
@@ -69,6 +74,11 @@ GODWIT_API const char *godwit_tls_error(const struct godwit_security *security);
  */
 GODWIT_API void godwit_tls_copy_error(const struct godwit_security *security, char *text,
 				      size_t text_size);
+
+/* Returns how many tickets the login has got. Any thread may call it. An idle handle keeps its sessions with a former secret, and can
+ * end them only until their ticket expires. So a pool closes its idle handles when this number changes.
+ */
+GODWIT_API uint32_t godwit_tls_ticket_count(const struct godwit_security *security);
 
 /* After godwit_close() of its handles. Accepts NULL. */
 GODWIT_API void godwit_tls_destroy(struct godwit_security *security);

@@ -144,7 +144,6 @@ static double seconds_now(void)
 
 int main(int argc, char **argv)
 {
-	struct godwit_options options = GODWIT_OPTIONS_INIT;
 	enum godwit_status status;
 	double start;
 
@@ -152,8 +151,7 @@ int main(int argc, char **argv)
 		fprintf(stderr, "usage: load_files store|verify ADDRESS BYTES_MAX DIR...\n");
 		return 2;
 	}
-	options.timeout_ms = 5000;
-	status = godwit_open(&loader.client, argv[2], &options);
+	status = godwit_open(&loader.client, argv[2], NULL);
 	if (status != GODWIT_OK) {
 		fprintf(stderr, "load_files: %s: %s\n", argv[2], godwit_status_text(status));
 		return 1;

@@ -25,12 +25,10 @@ static enum godwit_status work_under_lock(struct godwit *client)
 
 int main(int argc, char **argv)
 {
-	struct godwit_options options = GODWIT_OPTIONS_INIT;
 	struct godwit *client;
 	enum godwit_status status;
 
-	options.timeout_ms = 8000; /* A request has to outwait a failover. */
-	status = godwit_open(&client, argc > 1 ? argv[1] : "127.0.0.1", &options);
+	status = godwit_open(&client, argc > 1 ? argv[1] : "127.0.0.1", NULL);
 	if (status == GODWIT_OK) {
 		status = work_under_lock(client);
 		godwit_close(client);

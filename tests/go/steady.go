@@ -8,6 +8,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -42,14 +43,21 @@ func (c *steadyClient) run() {
 // crowd uses handles that are idle until the next crowd, and Ping opens a new one.
 func (c *steadyClient) crowd(round int64) {
 	together(crowdSize, func(part int) { c.count(part, round) })
-	must(c.Ping(background, ""))
+	// Such a handle is closed while it still greets nodes, and must leave no session behind.
+	for i := 0; i < 20; i++ {
+		must(c.Ping(background, ""))
+	}
+}
+
+func loginByFile(lifetime time.Duration) *godwit.Login {
+	return &godwit.Login{CAFile: os.Getenv("LOGIN_CA_FILE"), SecretFile: os.Getenv("LOGIN_SECRET_FILE"), Lifetime: lifetime}
 }
 
 func steady(first, _ string) {
 	// The second client renews its ticket only when something happens to the cluster.
 	clients := []*steadyClient{
-		{Client: open(first, 20*time.Second, login(6*time.Second)), name: "short"},
-		{Client: open(first, 20*time.Second, login(time.Hour)), name: "long"},
+		{Client: open(first, 20*time.Second, loginByFile(6*time.Second)), name: "short"},
+		{Client: open(first, 20*time.Second, loginByFile(time.Hour)), name: "long"},
 	}
 	for _, c := range clients {
 		go c.run()
@@ -76,7 +84,7 @@ func steady(first, _ string) {
 // flood offers more than the link carries, until many calls have failed, and closes the client in
 // the middle. Each call has its own key.
 func flood(first string, reader *godwit.Client) {
-	client := open(first, 2*time.Second, login(6*time.Second))
+	client := open(first, 2*time.Second, loginByFile(6*time.Second))
 	var calls, failed atomic.Int64
 	var lock sync.Mutex
 	outcomes := map[string]error{}

@@ -381,7 +381,7 @@ static void make_keys(struct run *run, const char *name, unsigned hot)
 	}
 }
 
-/* With LOGIN_SECRET it logs in. */
+/* With LOGIN_SECRET or LOGIN_SECRET_FILE it logs in. */
 static enum godwit_status open_client(struct godwit **client, const char *seeds,
 				      const struct godwit_options *options)
 {
@@ -390,9 +390,10 @@ static enum godwit_status open_client(struct godwit **client, const char *seeds,
 
 	login.admin = getenv("LOGIN_ADMIN");
 	login.ca_file = getenv("LOGIN_CA_FILE");
-	login.secret = getenv("LOGIN_SECRET");
+	login.secret_file = getenv("LOGIN_SECRET_FILE");
+	login.secret = login.secret_file ? NULL : getenv("LOGIN_SECRET");
 	login.lifetime_s = getenv("LOGIN_LIFETIME_S") ? (uint32_t)atoi(getenv("LOGIN_LIFETIME_S")) : 0;
-	if (!login.secret)
+	if (!login.secret && !login.secret_file)
 		return godwit_open(client, seeds, options);
 	if (godwit_tls_create(&security, &login) != GODWIT_OK)
 		return GODWIT_INVALID_ARGUMENT;
@@ -405,7 +406,6 @@ int main(int argc, char **argv)
 	const char *rate = getenv("LOAD_RATE");
 	struct godwit_options options = GODWIT_OPTIONS_INIT;
 
-	options.timeout_ms = 5000;
 	options.connect_timeout_ms = 10000;
 	if (argc < 6 || argc > 8 || atoi(argv[3]) < 1 || open_client(&run.client, argv[1], &options) != GODWIT_OK)
 		return 2;

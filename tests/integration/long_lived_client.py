@@ -22,7 +22,7 @@ THREADS = 8
 
 
 def login(lifetime):
-    return godwit.Login(f"{FIRST}:7781", FILES / "ca.pem", (FILES / "admin.secret").read_text(), lifetime=lifetime)
+    return godwit.Login(ca_file=FILES / "ca.pem", secret_file=os.environ["LOGIN_SECRET_FILE"], lifetime=lifetime)
 
 
 def give_up(*_):
@@ -60,6 +60,7 @@ class Steady:
         if child == 0:
             try:
                 self.count(f"child {os.getpid()}")
+                self.client.close()
             except BaseException:
                 give_up()
             os._exit(0)
@@ -69,12 +70,13 @@ class Steady:
 class Tasks:
     """Tasks that share an AsyncClient, with the same demands."""
 
-    def __init__(self):
-        self.turns = 0
+    def __init__(self, lifetime):
+        self.lifetime, self.turns = lifetime, 0
 
     async def count(self):
-        client = godwit.AsyncClient(FIRST, timeout=20, login=login(6))
-        keys = [f"task:{number}" for number in range(20)]
+        client = godwit.AsyncClient(FIRST, timeout=20, login=login(self.lifetime))
+        await client.ping()  # This opens a second handle, which then stays idle.
+        keys = [f"task:{self.lifetime}:{number}" for number in range(20)]
         while True:
             numbers = await asyncio.gather(*[client.increment(key, initial=1) for key in keys])
             self.turns += 1
@@ -119,7 +121,7 @@ def main():
     threading.excepthook = give_up
     # The second client renews its ticket only when something happens to the cluster.
     steady = [Steady("short", 6), Steady("long", 3600)]
-    loads = [*steady, Tasks()]
+    loads = [*steady, Tasks(6), Tasks(3600)]
     for load in loads:
         threading.Thread(target=load.run, daemon=True).start()
     threads = THREADS

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The Python package as the user "shop" of test_tickets.sh: sealed_client.py FOLDER [replay | crowd]."""
+"""The Python package as the user "shop" of test_tickets.sh: sealed_client.py FOLDER [replay | crowd | file | ports]."""
 import asyncio
 import concurrent.futures
 import ctypes
@@ -120,6 +120,59 @@ def main():
     wait_until(lambda: is_denied(lambda: client.get("shop:again")))
 
 
+def reach_the_usual_ports():
+    for admin in (None, "127.0.0.1", ["127.0.0.9", "127.0.0.1"]):
+        with godwit.Client("127.0.0.1:7700", connect_timeout=20, login=login(admin=admin)) as client:
+            client.set("shop:1", b"apples")
+        wrong = login(admin=admin, secret="wrong")
+        assert "answered 401" in error_of(lambda: godwit.Client("127.0.0.1", connect_timeout=20, login=wrong))
+
+
+def refusal_of(**fields):
+    try:
+        godwit.Client("127.0.0.1", login=login(**{"secret": None, **fields}))
+    except ValueError as error:
+        return str(error)
+    return ""
+
+
+def count_logins(call, seconds):
+    """Returns the connections that are opened while the call is denied again and again, and the number of calls."""
+    before, end, calls = connections(), time.monotonic() + seconds, 0
+    while time.monotonic() < end:
+        assert is_denied(call)
+        calls += 1
+    return connections() - before, calls
+
+
+def use_a_secret_file():
+    file = FILES / "mounted"
+    assert f"{file}: No such file" in refusal_of(secret_file=file)
+    file.write_text("")
+    assert "it is empty" in refusal_of(secret_file=file)
+    file.write_text(f"\ufeff{SECRET}\r\n")
+    assert "not both" in refusal_of(secret_file=file, secret=SECRET)
+    client = godwit.Client("127.0.0.1", connect_timeout=20, login=login(admin="127.0.0.1:7781", secret=None, secret_file=file))
+    client.set("shop:1", b"apples")
+    logins, calls = count_logins(lambda: client.get("bank:1"), 2)
+    assert logins == 0 and calls > 20, (logins, calls)
+
+    print("remove the user", flush=True)
+    wait_until(lambda: is_denied(lambda: client.get("shop:1")))
+    logins, calls = count_logins(lambda: client.set("shop:1", b"pears"), 2)
+    assert logins == 0 and calls > 20, (logins, calls)
+    file.unlink()
+    assert "No such file" in error_of(lambda: client.get("shop:1"))
+    file.write_text("wrong")
+    logins, _ = count_logins(lambda: client.set("shop:1", b"pears"), 3)
+    assert 1 <= logins <= 5, logins
+
+    # The denied call itself finds the next secret, and a large value is sent again whole.
+    file.write_text((FILES / "admin.secret").read_text())
+    assert client.add("shop:2", b"s" * 100000)
+    assert client.get_many(["shop:1", "shop:2"]) == {"shop:1": b"apples", "shop:2": b"s" * 100000}
+
+
 def relay(near, far, tape):
     client = None
     while True:
@@ -151,6 +204,10 @@ def replay():
 
 if sys.argv[2:] == ["crowd"]:
     crowd()
+elif sys.argv[2:] == ["file"]:
+    use_a_secret_file()
+elif sys.argv[2:] == ["ports"]:
+    reach_the_usual_ports()
 elif sys.argv[2:]:
     replay()
 else:

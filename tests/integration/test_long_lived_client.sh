@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Clients that were given one address live through an overload, joins, new certificates and the replacement of all hosts.
+# Clients that were given one address live through an overload, joins, new certificates, new passwords and the replacement of all hosts.
 # history_client uses libgodwit, long_lived_client.py both Python clients, and tests/go/steady.go the Go package. They check every outcome.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -18,7 +18,7 @@ CLIENTS=(python go)
 clients_start() {
 	client_start python env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
 		python3 -B "$TOP/tests/integration/long_lived_client.py" "$WORK/secrets"
-	[[ ${CLIENTS[*]} != *go ]] || client_start go env LOGIN_ADMIN=10.77.0.1:7781 "$GO_CLIENT" steady 10.77.0.1
+	[[ ${CLIENTS[*]} != *go ]] || client_start go "$GO_CLIENT" steady 10.77.0.1
 }
 
 # order LINE
@@ -63,8 +63,8 @@ change_key() {
 	done
 }
 
-test_clients_outlive_an_overload_and_all_their_hosts() {
-	local client
+# The clients read the secret of app by a link into a folder, as from a volume of Kubernetes.
+form_cluster() {
 	skip_when_sanitized
 	if has_go || [ -n "${FORBID_SKIPS:-}" ]; then
 		build_go_client
@@ -72,9 +72,99 @@ test_clients_outlive_an_overload_and_all_their_hosts() {
 		echo "# There is no Go, so the Go package is left out."
 		CLIENTS=(python)
 	fi
-	PRODUCTION_HOSTS=(a b c d e f)
 	production_form --set data.workers=2
-	LOGIN_ADMIN=10.77.0.1:7781 LOGIN_LIFETIME_S=6 LOAD_RATE=100 checked_load_start 3000
+	mkdir -p "$WORK/volume/first"
+	cp "$WORK/secrets/app.secret" "$WORK/volume/first/secret"
+	ln -s first "$WORK/volume/data"
+	ln -s data/secret "$WORK/volume/secret"
+	export LOGIN_SECRET_FILE=$WORK/volume/secret
+	unset LOGIN_ADMIN
+}
+
+# Each of these puts the file $WORK/new.secret in place.
+by_rename() {
+	mv "$WORK/new.secret" "$WORK/volume/data/secret"
+}
+
+by_link() {
+	local old
+	old=$(realpath "$WORK/volume/data")
+	mkdir "$WORK/volume/second"
+	mv "$WORK/new.secret" "$WORK/volume/second/secret"
+	ln -s second "$WORK/volume/next"
+	mv -T "$WORK/volume/next" "$WORK/volume/data"
+	rm -r "$old"
+}
+
+# The clients see the empty file, and then half a secret.
+by_redirection() {
+	{
+		sleep 2.5
+		head -c 32 "$WORK/new.secret"
+		sleep 2.5
+		tail -c +33 "$WORK/new.secret"
+	} >"$LOGIN_SECRET_FILE"
+}
+
+lists_old_secrets() {
+	ctl a clients --old-secrets >"$WORK/output" 2>&1 && grep -Eq "$1" "$WORK/output"
+}
+
+add_secret() {
+	"$GODWITCTL" user add "$WORK/secrets/users" app >"$WORK/new.secret" 2>"$WORK/output"
+}
+
+remove_old_secret() {
+	"$GODWITCTL" user remove "$WORK/secrets/users" app --old-secrets
+}
+
+count_denials() {
+	echo $(($(counter a status_denied) + $(counter b status_denied) + $(counter c status_denied)))
+}
+
+test_clients_follow_a_new_password() {
+	local way node
+	form_cluster
+	LOAD_RATE=100 checked_load_start 3000
+	clients_start
+	# These are the steps of docs/operations.md. Each crowd leaves idle handles with the old secret.
+	for way in by_rename by_link by_redirection; do
+		order "crowd before the change $way"
+		add_secret
+		wait_until 20 lists_old_secrets ' data .* app +old '
+		$way
+		wait_until 15 lists_old_secrets '^no connection or session has'
+		remove_old_secret
+		wait_until 20 lists_old_secrets '^no node knows an old secret'
+	done
+	expect_equal "denials" "$(count_denials)" 0
+
+	# The file changes before the nodes know its secret.
+	add_secret
+	by_rename
+	order "crowd with an early secret"
+	wait_until 20 lists_old_secrets '^no connection or session has'
+	remove_old_secret
+
+	# The old secret ends before the clients have seen the new one.
+	add_secret
+	wait_until 20 lists_old_secrets ' data .* app +old '
+	remove_old_secret
+	by_rename
+	for node in a b c; do
+		node_signal $node HUP
+	done
+	order "crowd after a hasty removal"
+	(($(count_denials) > 0)) || fail "no client has met the removal"
+	checked_load_end
+	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
+}
+
+test_clients_outlive_an_overload_and_all_their_hosts() {
+	local client
+	PRODUCTION_HOSTS=(a b c d e f)
+	form_cluster
+	LOGIN_LIFETIME_S=6 LOAD_RATE=100 checked_load_start 3000
 	clients_start
 	order "crowd at the start"
 	for client in "${CLIENTS[@]}"; do

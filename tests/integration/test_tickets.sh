@@ -143,11 +143,35 @@ test_an_import_names_a_login_that_has_failed() {
 	node_stop a
 }
 
+# sealed_client MODE
+sealed_client() {
+	in_net a env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
+		python3 -B "$TOP/tests/integration/sealed_client.py" "$FILES" "$1"
+}
+
+# First HTTP in clear has port 7780. Then HTTPS has it, as in the chart.
+test_a_login_without_a_port_reaches_both_usual_ones() {
+	skip_when_sanitized
+	lone_node
+	sealed_client ports >"$WORK/output" 2>&1 || fail "port 7781"
+	node_stop a
+	GODWIT_CA_FILE=$FILES/ca.pem node_start a --set data.port.kind=socket "${SECURE[@]}" --set admin.listen=off --set admin.tls_listen=0.0.0.0:7780
+	sealed_client ports >"$WORK/output" 2>&1 || fail "port 7780"
+	node_stop a
+}
+
+test_a_secret_file_causes_no_storm_of_logins_after_a_removal() {
+	skip_when_sanitized
+	lone_node
+	sealed_client file 2>"$WORK/output" | { read -r _ && "$GODWITCTL" user remove "$FILES/users" shop; }
+	expect_equal "exit code" "${PIPESTATUS[0]}" 0
+	node_stop a
+}
+
 test_256_python_threads_share_one_login() {
 	skip_when_sanitized
 	lone_node
-	in_net a env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
-		python3 -B "$TOP/tests/integration/sealed_client.py" "$FILES" crowd >"$WORK/output" 2>&1 || fail "the crowd"
+	sealed_client crowd >"$WORK/output" 2>&1 || fail "the crowd"
 	node_stop a
 }
 

@@ -41,7 +41,7 @@ type Options struct {
 	Login *Login
 
 	// Timeout is the time after which an operation fails, even if its context allows more. The
-	// default is 1 s, and 8 s outlast a failover.
+	// default of 5 s outlasts the failover from a dead host.
 	Timeout time.Duration
 
 	// ConnectTimeout is how long Open waits for a node. The default is 3 s.
@@ -77,11 +77,14 @@ type Options struct {
 // Login identifies a user by a secret or by a certificate. A client with a login encrypts all
 // requests, never falls back to clear text, and renews its ticket by itself.
 type Login struct {
-	// Admin is the admin.tls_listen of one or more nodes, as HOST:PORT, separated by commas.
+	// Admin is the admin.tls_listen of one or more nodes, as HOST[:PORT], separated by commas. A
+	// host without a port is tried at 7780 and 7781. The default is the hosts of the servers.
 	Admin string
 	// CAFile has the CAs to trust. The default is those of the system.
 	CAFile string
-	// Secret is the user's secret. A newline at its end is ignored.
+	// SecretFile has the user's secret. The client follows its changes without a failed call.
+	SecretFile string
+	// Secret is the secret itself, in the place of SecretFile. A newline at its end is ignored.
 	Secret string
 	// CertFile has a certificate with the user's name, and its key unless that is in KeyFile.
 	CertFile, KeyFile string
@@ -105,7 +108,7 @@ func (l Login) GoString() string { return "godwit.Login" + l.String() }
 func (o *Options) complete(servers string) error {
 	texts, lifetime := servers, time.Duration(0)
 	if l := o.Login; l != nil {
-		texts, lifetime = texts+l.Admin+l.CAFile+l.Secret+l.CertFile+l.KeyFile, l.Lifetime
+		texts, lifetime = texts+l.Admin+l.CAFile+l.SecretFile+l.Secret+l.CertFile+l.KeyFile, l.Lifetime
 	}
 	switch {
 	case strings.ContainsRune(texts, 0):
@@ -128,7 +131,7 @@ func (o *Options) complete(servers string) error {
 		handles = maxDefaultHandles
 	}
 	setDefault(&o.Handles, handles)
-	setDefault(&o.Timeout, time.Second)
+	setDefault(&o.Timeout, C.GODWIT_TIMEOUT_MS_DEFAULT*time.Millisecond)
 	setDefault(&o.ConnectTimeout, 3*time.Second)
 	setDefault(&o.MaxPending, 65536)
 	setDefault(&o.MaxPendingBytes, 16<<20)
@@ -174,7 +177,8 @@ func createCluster(servers string, options Options) (*cluster, error) {
 	if l := options.Login; l != nil {
 		login := C.struct_godwit_login{struct_size: C.sizeof_struct_godwit_login, admin: texts.add(l.Admin),
 			ca_file: texts.add(l.CAFile), secret: texts.add(l.Secret), cert_file: texts.add(l.CertFile),
-			key_file: texts.add(l.KeyFile), lifetime_s: C.uint32_t(l.Lifetime / time.Second)}
+			key_file: texts.add(l.KeyFile), secret_file: texts.add(l.SecretFile),
+			lifetime_s: C.uint32_t(l.Lifetime / time.Second)}
 		if code := C.godwit_tls_create(&security, &login); code != C.GODWIT_OK {
 			defer C.godwit_tls_destroy(security)
 			return nil, failure("open", "", code, "Login: "+C.GoString(C.godwit_tls_error(security)))

@@ -36,8 +36,7 @@ func Example() {
 
 func ExampleLogin() {
 	client, err := godwit.Open(context.Background(), "10.0.0.1,10.0.0.2,10.0.0.3", &godwit.Options{
-		Timeout: 8 * time.Second,
-		Login:   &godwit.Login{Admin: "10.0.0.1:7781,10.0.0.2:7781", CAFile: "ca.pem", Secret: os.Getenv("APP_SECRET")},
+		Login: &godwit.Login{CAFile: "ca.pem", SecretFile: "app.secret"},
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -8,7 +8,7 @@ from godwit import operation
 from godwit.call import Call, call_of
 from godwit.client import SideClient
 from godwit.errors import GodwitError
-from godwit.handle import Cluster, Handle, Login, Settings
+from godwit.handle import TIMEOUT_S_DEFAULT, Cluster, Handle, Login, Settings
 from godwit.native import LIBRARY
 from godwit.operation import ANY_VERSION, Item, Key, Operation, Unchecked, Value
 from godwit.pending import Pending, Work
@@ -37,7 +37,7 @@ class AsyncClient:
     After a fork the client is the parent's alone.
     """
 
-    def __init__(self, servers: Union[str, Iterable[str]], *, timeout: float = 1.0, local_address: Optional[str] = None,
+    def __init__(self, servers: Union[str, Iterable[str]], *, timeout: float = TIMEOUT_S_DEFAULT, local_address: Optional[str] = None,
                  login: Optional[Login] = None, pending_max: int = 65536) -> None:
         """See Client. While 'pending_max' operations wait for their results, another one fails at once with UnavailableError."""
         settings = Settings(timeout, local_address, operation.checked("pending_max", pending_max, 1, 2**31))
@@ -245,3 +245,4 @@ class AsyncClient:
         """An event loop with a coarse clock may call this before the timer's time."""
         self._timer_at = -math.inf
         self._process()
+        self._blocking.sweep()

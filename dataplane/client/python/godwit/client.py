@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The client whose calls wait for their results."""
+import contextlib
+import time
 from typing import Any, AnyStr, Callable, Iterable, Mapping, Optional, TypeVar, Union
 
 from godwit import batch, operation
 from godwit.errors import GodwitError
-from godwit.handle import Cluster, Handle, Login, Settings
+from godwit.handle import TIMEOUT_S_DEFAULT, Cluster, Handle, Login, Settings
 from godwit.operation import ANY_VERSION, Item, Key, Operation, Unchecked, Value
 
 T = TypeVar("T")
+SWEEP_INTERVAL_S = 1.0
 
 
 class Client:
@@ -25,13 +28,15 @@ class Client:
     for later calls, and share one login. Processes: after a fork, parent and child can both use the client; the child gets sockets of
     its own.
     """
+    # Idle handles are next compared with the login's ticket at this time.
+    _sweep_at = 0.0
 
-    def __init__(self, servers: Union[str, Iterable[str]], *, timeout: float = 1.0, connect_timeout: float = 3.0,
+    def __init__(self, servers: Union[str, Iterable[str]], *, timeout: float = TIMEOUT_S_DEFAULT, connect_timeout: float = 3.0,
                  local_address: Optional[str] = None, login: Optional[Login] = None) -> None:
         """Connects to a cluster.
 
         servers          one to 16 of its nodes: "ADDRESS[:PORT]", separated by commas, or a list of them
-        timeout          seconds that each operation may take, at most 25
+        timeout          seconds that each operation may take, at most 25; the default outlasts the failover from a dead host
         connect_timeout  seconds to wait here for a node; 0: return at once, and let the first operations wait
         local_address    "ADDRESS[:PORT]" to send from; by default the kernel chooses
         login            who the client is; without it, it sends in clear
@@ -191,6 +196,17 @@ class Client:
         self._idle.append(handle)
         if self._cluster is None:
             self.close()
+        elif len(self._idle) > 1 and time.monotonic() >= self._sweep_at:
+            self._close_outdated_handles()
+
+    def _close_outdated_handles(self) -> None:
+        """Closes the idle handles that are older than the ticket. The nodes would list their sessions with a former secret."""
+        self._sweep_at = time.monotonic() + SWEEP_INTERVAL_S
+        count = cluster.count_tickets() if (cluster := self._cluster) else 0
+        for handle in [handle for handle in self._idle.copy() if handle.ticket_count < count]:
+            with contextlib.suppress(ValueError):  # Another thread has taken the handle.
+                self._idle.remove(handle)
+                handle.close()
 
     def _pop(self) -> Optional[Handle]:
         try:
@@ -213,3 +229,7 @@ class SideClient(Client):
 
     def __init__(self, cluster: Cluster, settings: Settings) -> None:
         self._settings, self._cluster, self._idle = settings, cluster, []
+
+    def sweep(self) -> None:
+        """This client is seldom called, so its owner does that for it."""
+        self._close_outdated_handles()

@@ -12,35 +12,51 @@ from godwit.operation import Operation, check_seconds, check_type, encode_ttl, e
 
 T = TypeVar("T")
 Path = Union[str, "os.PathLike[str]"]
+TIMEOUT_S_DEFAULT = native.TIMEOUT_MS_DEFAULT / 1000
 TIMEOUT_S_MAX = 25
 TEXT_SIZE = 512
 # A failed login or a node of another cluster can be the cause of these.
 UNSERVED = frozenset((Status.DENIED, Status.NO_SERVER, Status.TIMEOUT))
 
 
+def join_addresses(addresses: Union[str, Iterable[str]]) -> str:
+    return addresses if isinstance(addresses, str) else ",".join(addresses)
+
+
 @dataclasses.dataclass(frozen=True)
 class Login:
     """How a client logs in as a user. It then encrypts all requests, and never falls back to clear text.
 
-    admin      the admin.tls_listen of one or more nodes: "HOST:PORT", separated by commas
-    ca_file    the CAs to trust; by default those of the system
-    secret     the user's secret, which may end with a newline as its file does, or else:
-    cert_file  a certificate with the user's name, and its key unless that is in key_file
-    lifetime   seconds for which each ticket is valid, at most 3600; the client renews them by itself
+    admin        the admin.tls_listen of one or more nodes: "HOST[:PORT]", separated by commas, or a list of them; by default the hosts
+                 of the client's servers. A host without a port is tried at 7780 and 7781
+    ca_file      the CAs to trust; by default those of the system
+    secret_file  a file with the user's secret; the client follows its changes without a failed call. Or else:
+    secret       the secret itself, which may end with a newline as its file does. Or else:
+    cert_file    a certificate with the user's name, and its key unless that is in key_file
+    lifetime     seconds for which each ticket is valid, at most 3600; the client renews them by itself
     """
-    admin: str
+    admin: Union[str, Iterable[str], None] = None
     ca_file: Optional[Path] = None
     secret: Optional[str] = dataclasses.field(default=None, repr=False)
     cert_file: Optional[Path] = None
     key_file: Optional[Path] = None
     lifetime: int = 3600
+    secret_file: Optional[Path] = None
+
+    def __post_init__(self) -> None:
+        """An iterator of addresses would serve only one client, and a list could not be hashed."""
+        if self.admin is not None:
+            object.__setattr__(self, "admin", join_addresses(self.admin))
 
     def encode(self) -> native.Login:
         """The same for the library."""
         if not 1 <= self.lifetime <= 3600:
             raise ValueError(f"lifetime is 1 to 3600 seconds, not {self.lifetime}")
-        texts = (self.admin, self.ca_file, self.secret, self.cert_file, self.key_file)
-        return native.Login(ctypes.sizeof(native.Login), *(os.fsencode(text) if text else None for text in texts), self.lifetime)
+        admin = None if self.admin is None else join_addresses(self.admin).encode()
+        texts = {"ca_file": self.ca_file, "secret": self.secret, "cert_file": self.cert_file, "key_file": self.key_file,
+                 "secret_file": self.secret_file}
+        return native.Login(ctypes.sizeof(native.Login), admin, lifetime_s=self.lifetime,
+                            **{name: os.fsencode(text) for name, text in texts.items() if text})
 
 
 class Settings(NamedTuple):
@@ -71,7 +87,8 @@ class Cluster:
         self.security = ctypes.c_void_p()
         self.handles: set[int] = set()
         self.is_dropped = False
-        self.servers = servers if isinstance(servers, str) else ",".join(servers)
+        self.has_secret_file = isinstance(login, Login) and bool(login.secret_file)
+        self.servers = join_addresses(servers)
         if "@" in self.servers:  # The text of an error must not have the password of a URL.
             raise error_of(Status.INVALID_ARGUMENT, "connect to a URL")
         if login is not None:
@@ -96,6 +113,10 @@ class Cluster:
         if security:
             self.tls.godwit_tls_destroy(security)
 
+    def count_tickets(self) -> int:
+        """How many tickets a login with a secret file has got; 0 for other clients."""
+        return int(self.tls.godwit_tls_ticket_count(self.security)) if self.has_secret_file and self.security else 0
+
     def check_login(self, status: int, what: str, key: Optional[bytes] = None) -> None:
         """Raises the error for 'what' if a failed login may be the cause of 'status'."""
         if status in UNSERVED and self.security:
@@ -112,6 +133,7 @@ class Handle:
         """Waits 'connect_timeout' seconds for a node; with 0 the first operations do that."""
         self.pointer: Optional[int] = None
         self.cluster = cluster
+        self.ticket_count = cluster.count_tickets()
         self.result = native.Result()
         options = native.Options(struct_size=ctypes.sizeof(native.Options), timeout_ms=milliseconds("timeout", settings.timeout),
                                  pending_max=settings.pending_max)

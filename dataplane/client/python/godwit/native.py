@@ -8,6 +8,7 @@ import struct
 from typing import Any
 
 KEY_SIZE_MAX = 250
+TIMEOUT_MS_DEFAULT = 5000
 TTL_MS_MAX = 2**32 - 1
 TTL_SECONDS_MAX = 2**32 - 1
 OP_TTL_SECONDS = 0x200
@@ -91,6 +92,7 @@ class Login(ctypes.Structure):
         ("cert_file", ctypes.c_char_p),
         ("key_file", ctypes.c_char_p),
         ("lifetime_s", ctypes.c_uint32),
+        ("secret_file", ctypes.c_char_p),
     ]
 
 
@@ -172,6 +174,7 @@ TLS_FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "godwit_tls_create": (ctypes.c_int, ctypes.POINTER(ctypes.c_void_p), ctypes.POINTER(Login)),
     "godwit_tls_error": (ctypes.c_char_p, ctypes.c_void_p),
     "godwit_tls_copy_error": (None, ctypes.c_void_p, ctypes.c_char_p, ctypes.c_size_t),
+    "godwit_tls_ticket_count": (ctypes.c_uint32, ctypes.c_void_p),
     "godwit_tls_destroy": (None, ctypes.c_void_p),
 }
 

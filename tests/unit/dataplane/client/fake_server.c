@@ -798,14 +798,16 @@ enum godwit_status fake_server_open(struct fake_server *fake, const struct godwi
 
 struct godwit *fake_server_switch(struct fake_server *fake, struct godwit *client)
 {
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
 	struct godwit *before = fake->client;
 
+	options.timeout_ms = (uint32_t)(before->timeout_us / 1000);
 	fake_server_turn(fake);
 	fake->client = client;
 	fake->received = client ? client->stats.datagrams_sent : 0;
 	fake->sent = client ? client->stats.datagrams_received : 0;
-	if (!client &&
-	    client_open_in(&fake->client, before->known.cluster, NULL, &before->world) != GODWIT_OK)
+	if (!client && client_open_in(&fake->client, before->known.cluster, &options,
+				      &before->world) != GODWIT_OK)
 		die("another handle finds no node");
 	return before;
 }

@@ -151,7 +151,7 @@ void fake_server_destroy(struct fake_server *fake);
 /* Opens fake->client on the first node. 'options' may be NULL. */
 enum godwit_status fake_server_open(struct fake_server *fake, const struct godwit_options *options);
 
-/* Makes 'client' the one that is served. Where that is NULL, opens another handle of the same cluster.
+/* Makes 'client' the one that is served. Where that is NULL, opens another handle of the same cluster and timeout.
  * Returns the handle that was served before, which the caller closes in the end.
  */
 struct godwit *fake_server_switch(struct fake_server *fake, struct godwit *client);

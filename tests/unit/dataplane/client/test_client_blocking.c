@@ -453,8 +453,7 @@ static void a_batch_waits_only_once_for_a_silent_node(void)
 
 		CU_ASSERT_EQUAL(godwit_get(fake->client, "a", 1, results), GODWIT_NOT_FOUND);
 		fake->ports[0].is_dead = true;
-		/* The default timeout is one second. */
-		CU_ASSERT(run_pairs(fake, key_count, results) < 1500 * 1000);
+		CU_ASSERT(run_pairs(fake, key_count, results) < 1500 * GODWIT_TIMEOUT_MS_DEFAULT);
 		CU_ASSERT_EQUAL(results[0].status, GODWIT_UNKNOWN);
 		for (size_t i = 1; i < 2 * PAIR_COUNT; i += 2)
 			CU_ASSERT_EQUAL(results[i].status, GODWIT_TIMEOUT);

@@ -8,6 +8,8 @@
 #include "tests/unit/unit_login.h"
 
 #define PARTITIONS 6u
+/* With this timeout, each call that fails is one second of silence. */
+#define SECOND_MS 1000u
 
 /* Only node 0 is given. The handle has a session at each port, and has then been idle for a minute. */
 static struct fake_server *open_used(uint32_t node_count, uint32_t timeout_ms, const char *name)
@@ -77,7 +79,7 @@ static void a_stranger_is_silence_and_is_named(void)
 
 static void a_pause_of_the_own_cluster_does_not_lead_to_a_rival(void)
 {
-	struct fake_server *fake = open_used(3, 0, NULL);
+	struct fake_server *fake = open_used(3, SECOND_MS, NULL);
 
 	replace(fake, 0, OTHER);
 	set_dead(fake, 1, true);
@@ -93,7 +95,7 @@ static void a_pause_of_the_own_cluster_does_not_lead_to_a_rival(void)
 
 static void a_short_cut_does_not_lead_to_a_stranger_that_starts_meanwhile(void)
 {
-	struct fake_server *fake = open_used(3, 0, NULL);
+	struct fake_server *fake = open_used(3, SECOND_MS, NULL);
 
 	fake->started_us = fake->now_us;
 	replace(fake, 0, OTHER);
@@ -124,7 +126,7 @@ static void an_idle_hour_is_no_silence(void)
 
 static void two_short_outages_do_not_add_up_with_the_time_between(void)
 {
-	struct fake_server *fake = open_used(3, 0, NULL);
+	struct fake_server *fake = open_used(3, SECOND_MS, NULL);
 
 	replace(fake, 0, OTHER);
 	set_dead(fake, 1, true);
@@ -173,7 +175,7 @@ static void a_client_returns_from_a_stranger_that_refuses_it(void)
 /* The own cluster answers just before and after the stranger. An hour later it pauses for 5 s. */
 static void a_stranger_beside_a_cluster_that_answers_begins_no_silence(void)
 {
-	struct fake_server *fake = open_used(3, 0, NULL);
+	struct fake_server *fake = open_used(3, SECOND_MS, NULL);
 
 	fake->round_trip_us = 1000;
 	CU_ASSERT_EQUAL(set_in(fake, 1), GODWIT_OK);
@@ -414,7 +416,7 @@ static void a_new_handle_takes_over_no_old_silence(void)
 
 static void a_pool_finds_a_new_cluster_as_soon_as_one_handle(void)
 {
-	struct fake_server *fake = open_used(2, 0, "cache");
+	struct fake_server *fake = open_used(2, SECOND_MS, "cache");
 	struct godwit *pool[20];
 	uint32_t failures = 0;
 

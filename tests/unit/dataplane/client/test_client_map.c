@@ -245,9 +245,9 @@ static void nodes_that_never_agree_are_asked_with_pauses(void)
 	fake->intercept = point_to_the_other;
 	CU_ASSERT_EQUAL(godwit_get(fake->client, "a", 1, NULL), GODWIT_NOT_OWNER);
 	CU_ASSERT_EQUAL(godwit_set(fake->client, "a", 1, "x", 1, 0, NULL), GODWIT_NOT_OWNER);
-	CU_ASSERT(fake->requests <
-		  2 * 4 * (1000 / 20 + 2)); /* bursts of four every 20 ms, for a second each */
-	CU_ASSERT(fake->map_requests <= 2 * (1000 / 20 + 2));
+	/* Each call sends a burst of four every 20 ms. */
+	CU_ASSERT(fake->requests < 2 * 4 * (GODWIT_TIMEOUT_MS_DEFAULT / 20 + 2));
+	CU_ASSERT(fake->map_requests <= 2 * (GODWIT_TIMEOUT_MS_DEFAULT / 20 + 2));
 	fake_server_destroy(fake);
 }
 

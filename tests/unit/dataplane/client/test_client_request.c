@@ -200,7 +200,7 @@ static void without_an_answer_a_write_is_unknown_and_a_read_timed_out(void)
 	fake->intercept = fake_server_swallow;
 	fake->countdown = 1000000;
 	CU_ASSERT_EQUAL(godwit_set(fake->client, "a", 1, "x", 1, 0, NULL), GODWIT_UNKNOWN);
-	CU_ASSERT_EQUAL(fake->now_us - begin_us, 1000000);
+	CU_ASSERT_EQUAL(fake->now_us - begin_us, GODWIT_TIMEOUT_MS_DEFAULT * 1000);
 	CU_ASSERT_EQUAL(godwit_get(fake->client, "a", 1, NULL), GODWIT_TIMEOUT);
 	CU_ASSERT_EQUAL(godwit_pending(fake->client), 0);
 	fake->countdown = 0;
@@ -253,12 +253,12 @@ static void what_timed_out_unsent_is_not_sent_with_others(void)
 	uint32_t counts[3] = { 0 };
 
 	godwit_submit(fake->client, &set, count_result, counts);
-	fake->now_us += 900000;
+	fake->now_us += GODWIT_TIMEOUT_MS_DEFAULT * 900;
 	for (uint32_t i = 1; i < 10; i++) {
 		set.key = keys[i].key;
 		godwit_submit(fake->client, &set, count_result, counts);
 	}
-	fake->now_us += 100000;
+	fake->now_us += GODWIT_TIMEOUT_MS_DEFAULT * 100;
 	CU_ASSERT_EQUAL(godwit_process(fake->client), 1);
 	CU_ASSERT_EQUAL(counts[2], 1);
 	fake_server_settle(fake);

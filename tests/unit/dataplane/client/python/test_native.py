@@ -14,7 +14,7 @@ import unit
 from godwit import native
 
 STRUCTS = {"godwit_options": native.Options, "godwit_operation": native.Operation, "godwit_result": native.Result,
-           "godwit_completion": native.Completion}
+           "godwit_completion": native.Completion, "godwit_login": native.Login}
 
 
 def expressions():
@@ -27,6 +27,7 @@ def expressions():
     yield from ((f"GODWIT_{status.name}", status.value) for status in native.Status)
     yield from ((f"GODWIT_OP_{opcode.name}", opcode.value) for opcode in native.Opcode)
     yield "GODWIT_KEY_SIZE_MAX", native.KEY_SIZE_MAX
+    yield "GODWIT_TIMEOUT_MS_DEFAULT", native.TIMEOUT_MS_DEFAULT
     yield "GODWIT_OP_TTL_SECONDS", native.OP_TTL_SECONDS
     yield "GODWIT_TTL_MS_MAX", 1000 * native.TTL_SECONDS_MAX
     yield "GODWIT_NO_VERSION", native.NO_VERSION
@@ -35,10 +36,11 @@ def expressions():
 
 def computed_by_c(texts):
     prints = "".join(f'printf("%llu\\n", (unsigned long long)({text}));' for text in texts)
-    source = f"#include <stddef.h>\n#include <stdio.h>\n#include <godwit.h>\nint main(void) {{ {prints} }}\n"
+    source = f"#include <stddef.h>\n#include <stdio.h>\n#include <godwit_tls.h>\nint main(void) {{ {prints} }}\n"
     with tempfile.TemporaryDirectory() as folder:
         program = pathlib.Path(folder, "program")
-        subprocess.run(["cc", f"-I{unit.TOP}/dataplane/client", "-xc", "-", "-o", program], input=source.encode(), check=True)
+        subprocess.run(["cc", f"-I{unit.TOP}/dataplane/client", f"-I{unit.TOP}/dataplane/client_tls", "-xc", "-", "-o", program],
+                       input=source.encode(), check=True)
         return [int(line) for line in subprocess.run([program], stdout=subprocess.PIPE, check=True).stdout.split()]
 
 
