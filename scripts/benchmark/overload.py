@@ -23,10 +23,11 @@ from benchmark.run import Run
 from benchmark.tcp_load import Turn, connected
 
 HANDLES = (1, 200, 1500)
-PAUSE_HANDLES, PAUSE_RATE, PAUSE_S = 3000, 1500, 2
+PAUSE_HANDLES, PAUSE_RATE, PAUSE_S, RECOVERY_S = 3000, 1500, 2, 2
 PENDING = (500, 4000)
 LOADS_PERCENT = (50, 100, 200, 300, 500)
-WARM_S, SECONDS = 2, 4
+# A load is counted after two of libgodwit's default timeouts.
+WARM_S, SECONDS = 10, 4
 QUOTA_US, PERIOD_US = 1000, 20_000
 
 
@@ -69,12 +70,12 @@ def measure_pause(run: Run, system: System, groups: Sequence[pathlib.Path]) -> d
     """The load goes on without a break, because the nodes would recover in one."""
     seconds = run.seconds_given or SECONDS
     with load_slow_nodes(run, system, groups, PAUSE_HANDLES) as turn:
-        turns = {"before": turn(f"rate {PAUSE_RATE} {WARM_S} {seconds}")}
+        turns = {"before": turn(f"rate {PAUSE_RATE} {RECOVERY_S} {seconds}")}
         signal_nodes(system, signal.SIGSTOP)
         threading.Timer(PAUSE_S, signal_nodes, (system, signal.SIGCONT)).start()
-        turns["after"] = turn(f"rate {PAUSE_RATE} {PAUSE_S + WARM_S} {3 * seconds}")
+        turns["after"] = turn(f"rate {PAUSE_RATE} {PAUSE_S + RECOVERY_S} {3 * seconds}")
     good = {name: 100 * found["good"] / found["offered"] for name, found in turns.items()}
-    show(f"{PAUSE_HANDLES} handles, and a pause of {PAUSE_S} s", "before it", f"from {WARM_S} s after it")
+    show(f"{PAUSE_HANDLES} handles, and a pause of {PAUSE_S} s", "before it", f"from {RECOVERY_S} s after it")
     show("  good answers, %", *good.values())
     return good
 

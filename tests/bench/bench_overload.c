@@ -72,7 +72,7 @@ static void take_result(void *context, const struct godwit_result *result)
 	bench->tally.good += result->status == GODWIT_OK && is_measured(bench);
 	if (result->status != GODWIT_OK && result->status != GODWIT_TIMEOUT &&
 	    result->status != GODWIT_UNKNOWN && result->status != GODWIT_RETRY &&
-	    result->status != GODWIT_NO_SERVER)
+	    result->status != GODWIT_NO_SERVER && result->status != GODWIT_UNAVAILABLE)
 		errx(1, "libgodwit answers unexpectedly: %s", godwit_status_text(result->status));
 }
 
