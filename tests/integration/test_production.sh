@@ -61,6 +61,33 @@ test_the_cluster_is_that_of_the_manual() {
 	expect_equal "saved values" "$(grep -o '"session:[0-9]*"' "$WORK/saved" | sort -u | wc -l)" ${#VALUE_SIZES[@]}
 }
 
+# Each host dies in turn, so one of them is the leader. Each of the threads has a handle, and a call waiting at that moment.
+test_the_client_that_init_prints_outlasts_a_dead_host() {
+	local node client
+	skip_when_sanitized
+	PRODUCTION_SUBJECT='' production_form
+	"$GODWITCTL" init "$WORK/again" --store 10.77.0.{1,2,3} | sed -n '/^    import godwit$/,/^$/s/^    //p' >"$WORK/printed.py"
+	(cd "$WORK/secrets" && exec ip netns exec "$(net_name hub)" env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
+		python3 -B "$TOP/tests/integration/printed_client.py" "$WORK/printed.py" "$WORK/end") >"$WORK/client.log" 2>&1 &
+	client=$!
+	echo $client >>"$WORK/pids"
+	for node in a b c; do
+		wait_until 30 has_counted $node op_increment $(($(counter $node op_increment) + 100))
+		fault $node data-both on
+		node_kill $node
+		wait_until 30 owns "$(tr abc bca <<<$node)" $node 0
+		wait_until 30 sees_all_served "$(tr abc bca <<<$node)"
+		fault $node data-both off
+		production_start $node
+		wait_until 60 has_share $node
+		wait_until 60 are_well a b c
+	done
+	touch "$WORK/end"
+	wait $client || fail "$(cat "$WORK/client.log")"
+	sed -i "/^$client\$/d" "$WORK/pids"
+	cat "$WORK/client.log"
+}
+
 test_a_node_that_differs_from_init_is_not_started() {
 	local change
 	production_prepare

@@ -404,6 +404,23 @@ static void print_capacity(const struct first_config *config, FILE *out)
 			table_bytes(text, count_held(options, nodes - 1, ROOM_FOR_COPY) * 7 / 8));
 }
 
+static void print_application(const struct first_config *config, FILE *out)
+{
+	fprintf(out,
+		"Give your application ca.pem and app.secret. Its user app may read and write all\n"
+		"keys. Godwit's clients for C, Go and Python log in at TCP port %u, and then use\n"
+		"the UDP ports. In Python:\n\n"
+		"    import godwit\n"
+		"    login = godwit.Login(ca_file=\"ca.pem\", secret_file=\"app.secret\")\n"
+		"    client = godwit.Client(\"",
+		config->options.admin_tls_listen.port);
+	for (uint32_t i = 0; i < config->host_count; i++)
+		fprintf(out, "%s%s", i ? "," : "", config->hosts[i]);
+	fputs("\", login=login)\n\n"
+	      "Redis clients use TLS at port 6380, or at 7380 in cluster mode.\n",
+	      out);
+}
+
 void first_config_print_steps(const struct first_config *config, FILE *out)
 {
 	const struct options *options = &config->options;
@@ -422,9 +439,8 @@ void first_config_print_steps(const struct first_config *config, FILE *out)
 	for (uint32_t i = 0; i < config->host_count; i++)
 		print_copy(config->hosts[i], out);
 	print_installation("each node", out);
-	fputs("Give your application ca.pem and app.secret. Its user app may read and write all\n"
-	      "keys. Redis clients use TLS at port 6380, or at 7380 in cluster mode.\n"
-	      "Keep ca.key and admin.secret away from the nodes and the application.\n"
+	print_application(config, out);
+	fputs("Keep ca.key and admin.secret away from the nodes and the application.\n"
 	      "To add, replace or retire a host later, use godwitctl host add or host remove\n"
 	      "with this directory. The other nodes then need no change.\n",
 	      out);
