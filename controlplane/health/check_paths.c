@@ -141,10 +141,10 @@ static void check_lockouts(struct findings *f)
 	if (count > 0)
 		cluster_check_found(
 			f, "requests_failing",
-			"clients whose secret or user was removed are denied%s%s: give them a valid "
-			"secret, put theirs back, or stop them. The logs of these nodes name their "
-			"users and addresses, and 'godwitctl clients' shows those of the data port "
-			"as (removed)",
+			"clients whose secret or user was removed are denied%s%s: give them a "
+			"valid secret, put theirs back, or stop them. The logs of these nodes name "
+			"their users and addresses, and 'godwitctl clients' shows those of the "
+			"data port as (removed)",
 			places, count > PLACES_MAX ? ", and elsewhere" : "");
 }
 

@@ -111,7 +111,8 @@ struct health_source {
 	uint32_t traits;           /* These are bits of enum node_trait. */
 	struct node_refusals refusals;
 	uint64_t refused_clients; /* So many TCP clients have ever found no free connection. */
-	uint64_t removed_user_denials; /* This is the result of node_report_removed_user_denials(). */
+	/* This is the result of node_report_removed_user_denials(). */
+	uint64_t removed_user_denials;
 	bool is_stalled;
 	bool is_snapshot_failing;
 	bool lacks_room_for_moves; /* This is the result of rebalance_driver_lacks_room(). */

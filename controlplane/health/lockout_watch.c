@@ -33,7 +33,8 @@ void lockout_watch_look(struct lockout_watch *watch, uint64_t denials, uint64_t 
 			    "cluster check",
 			    "count=%" PRIu64, denials);
 	else if (was_reported && !watch->is_reported)
-		log_info(log, "secrets", "no longer denies clients whose secret or user was removed",
+		log_info(log, "secrets",
+			 "no longer denies clients whose secret or user was removed",
 			 "count=%" PRIu64, denials);
 	if (!watch->is_reported || node_ids_has(&health->failing, self))
 		return;

@@ -237,19 +237,23 @@ def slow_moves(browser: Browser) -> None:
     wait_for_text(browser, "#moves-quick", "^4 partitions are being copied")
     expect("rows", browser.run("document.querySelectorAll('#moves li').length"), 0)
     wait_for_text(browser, "#past li:only-child", "^Partition 10 .* stayed: the target is out of memory")
-    change_answers(browser, "v1/migrations", "answer.jobs[1].running_ms = 10001, answer.jobs[2].in_doubt = true, answer.jobs[3].attempt = 2")
+    change_answers(browser, "v1/migrations",
+                   "answer.jobs[1].running_ms = 10001, answer.jobs[2].in_doubt = true, answer.jobs[3].attempt = 2")
     wait_for_text(browser, "#moves", "^Partition 16 .* left Partition 32 .* left Partition 48 .* left$")
     wait_for_text(browser, "#moves-quick", "^1 other partition is being copied")
     take_pictures(browser, "slow")
     browser.resize(375, 900)
-    expect("the nodes fit a phone", browser.run("((box) => box.scrollWidth <= box.clientWidth)(document.querySelector('.members .scroll'))"), True)
+    table = "document.querySelector('.members .scroll')"
+    expect("the nodes fit a phone", browser.run(f"{table}.scrollWidth <= {table}.clientWidth"), True)
 
 
 def empty_join(browser: Browser) -> None:
     """A node with a long name joins a cluster without items, so there is no size and no time to show."""
-    progress = {"kind": "join", "node": "<i>" + "n" * 60, "bytes": 0, "bytes_expected": 0, "bytes_per_s": 0, "eta_ms": None, "partitions_left": 1}
+    progress = {"kind": "join", "node": "<i>" + "n" * 60, "bytes": 0, "bytes_expected": 0, "bytes_per_s": 0, "eta_ms": None,
+                "partitions_left": 1}
     browser.open(PLAYED)
-    change_answers(browser, "v1/cluster", f"answer.progress = {json.dumps(progress)}, answer.problems = [{{ weight: 'wait', text: 'moving' }}]")
+    change_answers(browser, "v1/cluster",
+                   f"answer.progress = {json.dumps(progress)}, answer.problems = [{{ weight: 'wait', text: 'moving' }}]")
     wait_for_text(browser, "#progress", "^Node <i>n+ is joining 0 % 1 partition to go$")
     take_pictures(browser, "empty-join")
 

@@ -325,9 +325,12 @@ static const struct counter_row counter_rows[] = {
 	  "Half seconds in which no HTTP connection was accepted for lack of file descriptors." },
 	{ "http_tls_errors", 0, "TLS handshakes of HTTPS that have failed, or took too long." },
 	{ "http_auth_errors", 0, "HTTP requests refused for lack of a token or a user's secret." },
-	{ "http_denied", 0, "HTTP requests refused for their user's rights, or for their Host header." },
-	{ "http_memory_full", 0, "HTTP requests refused and connections closed because others needed the memory." },
-	{ "http_removed_user_denials", 0, "HTTP requests refused because their secret or user was removed." },
+	{ "http_denied", 0,
+	  "HTTP requests refused for their user's rights, or for their Host header." },
+	{ "http_memory_full", 0,
+	  "HTTP requests refused and connections closed because others needed the memory." },
+	{ "http_removed_user_denials", 0,
+	  "HTTP requests refused because their secret or user was removed." },
 };
 
 const struct counter_table admin_http_counter_table = { counter_rows, sizeof(counter_rows) / sizeof(counter_rows[0]) };

@@ -39,8 +39,9 @@ struct admin_verdict {
 	size_t body_size_max;
 	bool is_json; /* its body will be parsed */
 	bool is_probe;
-	bool is_user_removed; /* the login was refused, but was once that of 'user' */
 	bool is_command; /* it changes the cluster or a node, or flushes */
+	/* The login was refused, but it was once that of 'user'. */
+	bool is_user_removed;
 };
 
 /* Judges login, rights and route, without a look at the body. False after making the reply. 'verdict' is filled in both cases. */

@@ -42,7 +42,7 @@ static void a_client_that_seldom_tries_is_reported_without_a_gap(void)
 
 static void a_few_denials_are_not_reported(void)
 {
-	expect_reports("xxxxx...............x........x...............x", /* These are three series. */
+	expect_reports("xxxxx...............x........x...............x", /* Each is a series. */
 		       "..............................................");
 }
 

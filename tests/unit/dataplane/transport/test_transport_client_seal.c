@@ -497,7 +497,8 @@ static void remove_shop(uint32_t node)
 {
 	const struct user root = unit_user("root", USER_ADMIN, NULL);
 
-	unit_set_users(cluster.nodes[node].shared, cluster.nodes[node].period, &root, 1, OLD_KEY, 0);
+	unit_set_users(cluster.nodes[node].shared, cluster.nodes[node].period, &root, 1, OLD_KEY,
+		       0);
 }
 
 static void a_change_of_rights_changes_no_outcome(void)
