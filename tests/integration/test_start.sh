@@ -154,7 +154,7 @@ follow_init() {
 		scp*) "$AT" admin "$(sed -E "s/'\[fd00::(.)\]:'/\1:/" <<<"$line")" ;;
 		*) wait_until 60 "$AT" admin "$line" >"$WORK/output" 2>&1 ;;
 		esac
-	done < <(grep '^    ' "$WORK/steps")
+	done < <(sed '/^    import godwit$/,/^$/d' "$WORK/steps" | grep '^    ') # test_production.sh runs the lines in Python.
 }
 
 # served_ports MACHINE HOST: lists the ports of HOST that take a write without a login. The keys have several owners.
