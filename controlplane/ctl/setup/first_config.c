@@ -341,7 +341,7 @@ static void print_installation(const char *place, FILE *out)
 		"Back in that directory, log in as the user admin, and check the cluster:\n"
 		"\n"
 		"    . ./godwitctl.env\n"
-		"    godwitctl cluster check\n"
+		"    godwitctl cluster check --strict --wait 1m\n"
 		"\n",
 		place);
 }
