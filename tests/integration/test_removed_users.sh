@@ -16,6 +16,7 @@ PROTOCOLS=(redis memcached sasl http data)
 
 # client_start PROTOCOL SECRET KEY: the user web reads the key until clients_stop. Its output is PROTOCOL.said.
 client_start() {
+	: >"$WORK/$1.said"
 	ip netns exec "$(net_name hub)" env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
 		python3 -B "$TOP/tests/integration/removed_clients.py" "$WORK/secrets" "$1" web "$2" "$3" >"$WORK/$1.said" 2>&1 &
 	CLIENTS+=($!)
