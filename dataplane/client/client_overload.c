@@ -47,7 +47,7 @@ static uint64_t expected_us_of(const struct client_overload *overload,
 {
 	const uint64_t usual_us = trip->duration.usual_us;
 
-	if (overload->limit == overload->limit_max || usual_us <= trip->shortest_us)
+	if (!client_overload_sees_queue(overload) || usual_us <= trip->shortest_us)
 		return usual_us;
 	return usual_us + (usual_us - trip->shortest_us) * (CROWD_DELAYS / overload->limit);
 }

@@ -119,6 +119,12 @@ struct client_overload {
 	uint32_t doublings;
 };
 
+/* A limit below its maximum shows that the node has a queue. */
+static inline bool client_overload_sees_queue(const struct client_overload *overload)
+{
+	return overload->limit < overload->limit_max;
+}
+
 void client_overload_init(struct client_overload *overload, uint64_t timeout_us,
 			  uint32_t in_flight_max);
 

@@ -182,11 +182,10 @@ bool client_session_may_write(const struct godwit *client, const struct client_s
  */
 void client_session_part_reads(const struct godwit *client, struct client_session *session);
 
-/* A lowered limit shows that the node has a queue instead, which further datagrams would lengthen. */
+/* If the node has a queue instead, further datagrams would only lengthen it. */
 static inline bool client_session_is_parted(const struct client_session *session, uint64_t now_us)
 {
-	return now_us < session->parted_until_us &&
-	       session->overload.limit == session->overload.limit_max;
+	return now_us < session->parted_until_us && !client_overload_sees_queue(&session->overload);
 }
 
 /* Queues 'operation', which is nowhere else; before all others. */
