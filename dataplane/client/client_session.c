@@ -7,7 +7,6 @@
 
 #include "dataplane/client/client.h"
 #include "dataplane/client/client_handshake.h"
-#include "dataplane/client/client_queue.h"
 
 /* A node that stops serves its clients for longer than this after it has told the others, and so them, who has its partitions. */
 #define SILENCE_US 300000u
@@ -142,7 +141,57 @@ bool client_session_may_write(const struct godwit *client, const struct client_s
 	return carrier == session || session->is_carried_well || is_at_home(carrier, session);
 }
 
-/* ---- the ring, and what is sent next ---- */
+/* ---- queue and ring ---- */
+
+/* Puts the operation before the late ones of a queue that has some. One that continues earlier work
+ * also passes the timely ones, because it has no time to wait through so long a queue again.
+ */
+static void insert_before_late(struct client_session *session, struct client_operation *operation)
+{
+	struct client_operation *next = session->first_late;
+
+	if (client_operation_continues(operation)) {
+		next = TAILQ_FIRST(&session->queue);
+		while (next != session->first_late && client_operation_continues(next))
+			next = TAILQ_NEXT(next, list_link);
+	}
+	TAILQ_INSERT_BEFORE(next, operation, list_link);
+}
+
+void client_session_enqueue(struct godwit *client, struct client_session *session,
+			    struct client_operation *operation)
+{
+	operation->session = session;
+	if (session->first_late)
+		insert_before_late(session, operation);
+	else
+		TAILQ_INSERT_TAIL(&session->queue, operation, list_link);
+	session->queue_count++;
+	session->queue_writes += operation->is_write;
+	session->queue_bytes += operation->wire_size;
+	if (client_operation_continues(operation))
+		client_hold_end(&client->hold);
+	client_session_start(client, session);
+}
+
+void client_session_enqueue_first(struct godwit *client, struct client_session *session,
+				  struct client_operation *operation)
+{
+	client_session_enqueue(client, session, operation);
+	TAILQ_REMOVE(&session->queue, operation, list_link);
+	TAILQ_INSERT_HEAD(&session->queue, operation, list_link);
+}
+
+void client_session_unqueue(struct client_session *session, struct client_operation *operation)
+{
+	if (operation == session->first_late)
+		session->first_late = TAILQ_NEXT(operation, list_link);
+	TAILQ_REMOVE(&session->queue, operation, list_link);
+	session->queue_count--;
+	session->queue_writes -= operation->is_write;
+	session->queue_bytes -= operation->wire_size;
+	operation->session = NULL;
+}
 
 void client_session_admit(struct client_session *session, struct client_request *request)
 {
@@ -258,6 +307,27 @@ static void probe(struct godwit *client, struct client_session *session,
 		client_probe(client, session, TAILQ_FIRST(&session->queue));
 }
 
+/* Moves the late operations at the front of the queue behind the timely ones. They keep their order,
+ * and come before those that were late earlier, which have even less time.
+ */
+static void put_late_behind(const struct godwit *client, struct client_session *session,
+			    struct client_demand timely)
+{
+	struct client_operation *const earlier = session->first_late;
+	struct client_operation *first;
+
+	while ((first = TAILQ_FIRST(&session->queue)) != session->first_late &&
+	       !client_has_time(client, first, timely) && !client_operation_continues(first)) {
+		TAILQ_REMOVE(&session->queue, first, list_link);
+		if (earlier)
+			TAILQ_INSERT_BEFORE(earlier, first, list_link);
+		else
+			TAILQ_INSERT_TAIL(&session->queue, first, list_link);
+		if (session->first_late == earlier)
+			session->first_late = first;
+	}
+}
+
 /* Returns whether the oldest late operation is about to expire, although the node answers, because
  * timely ones take all that may be sent.
  */
@@ -275,6 +345,35 @@ void client_session_part_reads(const struct godwit *client, struct client_sessio
 	session->parted_until_us = client->now_us + PARTED_US;
 }
 
+/* Moves the timely writes, or else the reads, before the others. Both keep their order. More may be
+ * moved than one request takes, so an operation that was passed is not passed again behind those. The
+ * write that publishes a large value stays behind its parts.
+ */
+static void put_first(struct client_session *session, bool is_write)
+{
+	const uint32_t count =
+		is_write ? session->queue_writes : session->queue_count - session->queue_writes;
+	const struct client_operation *const first = TAILQ_FIRST(&session->queue);
+	struct client_operation *other = nullptr, *next = TAILQ_FIRST(&session->queue);
+
+	for (uint32_t moved = 0;
+	     next != session->first_late && moved < MIN(count, WIRE_OP_COUNT_MAX);) {
+		struct client_operation *operation = next;
+
+		next = TAILQ_NEXT(operation, list_link);
+		moved += operation->is_write == is_write;
+		if (operation->is_write != is_write && !other) {
+			other = operation;
+			if (other->deadline_us < first->deadline_us)
+				return;
+		} else if (operation->is_write == is_write && other &&
+			   !(is_write && operation->transfer)) {
+			TAILQ_REMOVE(&session->queue, operation, list_link);
+			TAILQ_INSERT_BEFORE(other, operation, list_link);
+		}
+	}
+}
+
 /* The oldest operation decides whether the next request has writes or reads, unless it is a write that
  * cannot be sent.
  */
@@ -283,7 +382,7 @@ static void let_reads_pass(const struct godwit *client, struct client_session *s
 {
 	if (session->queue_count > 0 && TAILQ_FIRST(&session->queue)->is_write &&
 	    !can_send(client, session, carrier) && has_place_for_reads(client, carrier))
-		client_queue_put_first(session, false);
+		put_first(session, false);
 }
 
 /* Makes one request, or ends one hopeless operation. Returns false if it can do neither. */
@@ -297,13 +396,13 @@ static bool send_next(struct godwit *client, struct client_session *session,
 					CLIENT_MARGIN_TIMELY };
 	struct client_operation *first;
 
-	client_queue_put_late_behind(client, session, demand);
+	put_late_behind(client, session, demand);
 	if (is_parted)
 		let_reads_pass(client, session, carrier);
 	if (!can_send(client, session, carrier))
 		return false;
 	if (is_parted)
-		client_queue_put_first(session, TAILQ_FIRST(&session->queue)->is_write);
+		put_first(session, TAILQ_FIRST(&session->queue)->is_write);
 	first = TAILQ_FIRST(&session->queue);
 	if (first == session->first_late)
 		demand.margin = has_excess ? CLIENT_MARGIN_EXCESS : CLIENT_MARGIN_LATE;
