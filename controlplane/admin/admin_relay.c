@@ -160,7 +160,6 @@ static void finish(struct passage *passage, int status, const json_t *body, bool
 		json_decref(passage->request);
 		passage->request = nullptr;
 		passage->done = nullptr;
-		passage->is_sent = false;
 		passage->is_idle = true;
 		start_clock(passage, REUSE_MS);
 	} else {
@@ -256,7 +255,7 @@ static void open_channel(struct passage *passage)
 							      .frame = on_answer,
 							      .closed = on_refused };
 
-	passage->is_reused = false;
+	passage->is_reused = passage->is_sent = false;
 	passage->channel = bus_transport_open(passage->owner->options.transport, &passage->to,
 					      ADMIN_RELAY_SERVICE, &handlers, passage);
 	if (!passage->channel)
@@ -285,7 +284,8 @@ void admin_relay_ask(struct admin_relay *relay, const struct node *to, enum admi
 	passage->request = json_pack("{ss ss sO?}", "method", method_names[method], "path", path,
 				     "body", body);
 	start_clock(passage, ADMIN_RELAY_MS);
-	if (idle && send_json(passage->channel, passage->request, nullptr) == 0)
+	passage->is_sent = idle && send_json(passage->channel, passage->request, nullptr) == 0;
+	if (passage->is_sent)
 		return;
 	bus_channel_close(passage->channel);
 	open_channel(passage);
