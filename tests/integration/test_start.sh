@@ -152,7 +152,7 @@ follow_init() {
 		case $line in
 		sudo* | rm*) "$AT" all "$line" ;;
 		scp*) "$AT" admin "$(sed -E "s/'\[fd00::(.)\]:'/\1:/" <<<"$line")" ;;
-		*) wait_until 60 "$AT" admin "$line" >"$WORK/output" 2>&1 ;;
+		*) "$AT" admin "$line" >"$WORK/output" 2>&1 || fail "$line" ;;
 		esac
 	done < <(sed '/^    import godwit$/,/^$/d' "$WORK/steps" | grep '^    ') # test_production.sh runs the lines in Python.
 }
@@ -282,12 +282,18 @@ test_a_silent_name_server_does_not_hold_up_a_node() {
 	expect_match "warning" "$(cat "$WORK/output")" 'check that list and DNS.*10.0.0.1/24'
 }
 
+test_init_says_that_two_hosts_never_pass_the_check() {
+	expect_match "two hosts" "$("$GODWITCTL" init "$WORK/two" --store 10.0.0.{1,2} 2>"$WORK/output")" 'fails until you add a third'
+	"$GODWITCTL" init "$WORK/three" --store 10.0.0.{1,2,3} >"$WORK/output"
+	! grep 'add a third' "$WORK/output" || fail "three hosts get that note"
+}
+
 test_adding_a_host_keeps_other_names_and_options() {
 	local files="$WORK/ann's files" before
 	"$GODWITCTL" init "$files" --store --workers 3 fd00::1 fd00::2 c.example >"$WORK/output"
 	"$GODWITCTL" secure init "$files" fd00::{1,2} {c,balancer}.example >"$WORK/output"
 	"$GODWITCTL" host add "$files" d.example --replace fd00:0::2 >"$WORK/output"
-	expect_match "a second run" "$("$GODWITCTL" host add "$files" d.example)" 'scp .* d.example:'
+	expect_match "a second run" "$("$GODWITCTL" host add "$files" d.example)" 'scp .* d.example:.* --wait 30m'
 	expect_match "names" "$(openssl x509 -in "$files/node.pem" -noout -ext subjectAltName)" \
 		' DNS:d.example, IP Address:FD00[0:]*1, DNS:c.example, DNS:balancer.example$'
 	expect_match "options" "$(options_of "$files")" "workers: 3.*'.fd00::1.:7800,c.example:7800,d.example:7800'"

@@ -325,7 +325,7 @@ static void print_copy(const char *host, FILE *out)
 	fprintf(out, strchr(host, ':') ? "'[%s]:'\n" : "%s:\n", host);
 }
 
-static void print_installation(const char *place, FILE *out)
+static void print_installation(const char *place, const char *wait, FILE *out)
 {
 	fprintf(out,
 		"\n"
@@ -341,9 +341,9 @@ static void print_installation(const char *place, FILE *out)
 		"Back in that directory, log in as the user admin, and check the cluster:\n"
 		"\n"
 		"    . ./godwitctl.env\n"
-		"    godwitctl cluster check --strict --wait 1m\n"
+		"    godwitctl cluster check --strict --wait %s\n"
 		"\n",
-		place);
+		place, wait);
 }
 
 static void print_guests(const struct first_config *config, FILE *out)
@@ -438,7 +438,10 @@ void first_config_print_steps(const struct first_config *config, FILE *out)
 	fputs("In that directory, copy these files:\n\n", out);
 	for (uint32_t i = 0; i < config->host_count; i++)
 		print_copy(config->hosts[i], out);
-	print_installation("each node", out);
+	print_installation("each node", "1m", out);
+	if (config->host_count == FIRST_CONFIG_HOSTS_MIN)
+		fputs("Two nodes cannot fail over, so the check fails until you add a third.\n\n",
+		      out);
 	print_application(config, out);
 	fputs("Keep ca.key and admin.secret away from the nodes and the application.\n"
 	      "To add, replace or retire a host later, use godwitctl host add or host remove\n"
@@ -473,7 +476,7 @@ void first_config_print_host_steps(const struct first_config *config, const char
 	      "Then, in that directory, copy these files:\n\n",
 	      out);
 	print_copy(host, out);
-	print_installation("that host", out);
+	print_installation("that host", "30m", out);
 	print_other_nodes(
 		&config->options,
 		"Add the new host to cluster.join of the other nodes, so that they find it "
