@@ -6,6 +6,7 @@
 #include "dataplane/client_tls/godwit_tls.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <openssl/err.h>
@@ -636,15 +637,34 @@ static enum godwit_status fetch(struct godwit_security *security, struct godwit_
 
 /* ---- creating and destroying ---- */
 
-static bool copy(char **to, const char *from)
+/* Returns the absolute form of 'path' in 'whole', because the program may change its working
+ * directory before the file is read again. Returns 'path' itself if the file cannot be read that way.
+ */
+static const char *make_absolute(const char *path, char whole[PATH_MAX])
 {
-	return !from || (*to = strdup(from)) != NULL;
+	size_t size;
+
+	if (path[0] == '/' || !getcwd(whole, PATH_MAX))
+		return path;
+	size = strlen(whole);
+	return (size_t)snprintf(whole + size, PATH_MAX - size, "/%s", path) < PATH_MAX - size &&
+			       eaccess(whole, R_OK) == 0
+		       ? whole
+		       : path;
+}
+
+static bool copy_path(char **to, const char *from)
+{
+	char whole[PATH_MAX];
+
+	return !from || (*to = strdup(make_absolute(from, whole))) != NULL;
 }
 
 /* Returns what is wrong with the given login, or NULL. */
 static const char *check(struct tls_login *login, const struct godwit_login *given)
 {
 	const char *line_end = given->secret ? strpbrk(given->secret, "\r\n") : NULL;
+	char whole[PATH_MAX];
 
 	if (given->admin && (!add_admins(login, given->admin, ADMIN_GIVEN) || !login->admin_count))
 		return "admin: expected HTTPS addresses as HOST[:PORT], separated by commas";
@@ -659,7 +679,8 @@ static const char *check(struct tls_login *login, const struct godwit_login *giv
 		return "the secret is too long";
 	if (given->lifetime_s > TICKET_LIFETIME_S_MAX)
 		return "lifetime_s: expected at most 3600";
-	if (given->secret_file && !tls_secret_init_by_file(&login->secret, given->secret_file))
+	if (given->secret_file &&
+	    !tls_secret_init_by_file(&login->secret, make_absolute(given->secret_file, whole)))
 		return login->secret.problem;
 	return NULL;
 }
@@ -685,8 +706,9 @@ static enum godwit_status create(struct godwit_security **security,
 		return GODWIT_INVALID_ARGUMENT;
 	login->lifetime_s = all.lifetime_s ? all.lifetime_s : TICKET_LIFETIME_S_MAX;
 	login->cipher = seal_cipher_create(SEAL_FASTEST);
-	if (!login->cipher || !copy(&login->ca_file, all.ca_file) ||
-	    !copy(&login->cert_file, all.cert_file) || !copy(&login->key_file, all.key_file))
+	if (!login->cipher || !copy_path(&login->ca_file, all.ca_file) ||
+	    !copy_path(&login->cert_file, all.cert_file) ||
+	    !copy_path(&login->key_file, all.key_file))
 		return GODWIT_NO_MEMORY;
 	if (all.secret)
 		tls_secret_init(&login->secret, all.secret);

@@ -32,7 +32,9 @@ extern "C" {
 
 #define GODWIT_ADMIN_PORT_DEFAULT 7780
 
-/* The strings are copied. The files are read again for each ticket, so a renewed certificate is used without a restart. */
+/* The strings are copied. The files are read again for each ticket, so a renewed certificate is used without a restart.
+ * A later chdir() does not change what a relative path means.
+ */
 struct godwit_login {
 	size_t struct_size; /* set by GODWIT_LOGIN_INIT */
 

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "dataplane/client/client_login.h"
 #include "dataplane/client_tls/godwit_tls.h"
 #include "tests/unit/unit.h"
 
@@ -82,12 +83,30 @@ static void a_smaller_login_has_no_file(void)
 	godwit_tls_destroy(security);
 }
 
+static void a_relative_path_outlasts_a_change_of_directory(void)
+{
+	const struct godwit_login login = { sizeof(login), .secret_file = "secret" };
+	struct godwit_ticket ticket = {};
+	struct godwit_security *security;
+
+	put("one\n");
+	CU_ASSERT_EQUAL_FATAL(chdir(folder), 0);
+	CU_ASSERT_EQUAL_FATAL(godwit_tls_create(&security, &login), GODWIT_OK);
+	CU_ASSERT_EQUAL(chdir("/"), 0);
+	put("two\n");
+	client_login_put_note(&ticket, (struct client_login_note){ .is_check = true });
+	security->fetch(security, &ticket);
+	CU_ASSERT_EQUAL(client_login_take_note(&ticket).secret_serial, 2);
+	godwit_tls_destroy(security);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(only_another_secret_is_a_change),
 		UNIT_TEST(an_unusable_file_leaves_the_last_secret),
 		UNIT_TEST(a_smaller_login_has_no_file),
+		UNIT_TEST(a_relative_path_outlasts_a_change_of_directory),
 		{ NULL, NULL },
 	};
 	int code;
