@@ -92,6 +92,8 @@ struct tls_login {
 	 * ticket.
 	 */
 	bool is_denied;
+	/* The present fetch has failed at a node that had got its request. */
+	bool has_reached_node;
 	/* The last fetch has brought a ticket, and no other has begun. */
 	bool is_logged_in;
 	_Atomic uint32_t ticket_count;
@@ -129,15 +131,26 @@ static void *create_key(struct godwit_security *security, const uint8_t secret[3
 
 /* ---- the connection ---- */
 
-/* Writes 'reason' to login->error, unless that would hide an earlier denial. Returns 'status'. */
+/* Writes 'reason' to login->error, unless that would hide an earlier denial. One of two guessed
+ * ports always fails, so its reason hides none that a node has given. Returns 'status'.
+ */
 static enum godwit_status fail(struct tls_login *login, const struct admin *admin,
 			       enum godwit_status status, const char *reason)
 {
-	char name[HOST_SIZE + 8];
+	const bool may_be_wrong_port =
+		admin->is_guessed && !admin->has_asked && status != GODWIT_DENIED;
+	char name[HOST_SIZE + 32];
 
-	if (status == GODWIT_DENIED || !login->is_denied)
-		snprintf(login->error, sizeof(login->error), "no ticket from %s: %.200s",
-			 node_address_join(admin->host, admin->port, name, sizeof(name)), reason);
+	login->has_reached_node |= admin->has_asked;
+	if ((login->is_denied && status != GODWIT_DENIED) ||
+	    (may_be_wrong_port && login->has_reached_node))
+		return status;
+	if (may_be_wrong_port)
+		snprintf(name, sizeof(name), "%s at port %u or %u", admin->host,
+			 GODWIT_ADMIN_PORT_DEFAULT, CLIENT_ADMIN_PORT_OF_INIT);
+	else
+		node_address_join(admin->host, admin->port, name, sizeof(name));
+	snprintf(login->error, sizeof(login->error), "no ticket from %s: %.200s", name, reason);
 	return status;
 }
 
@@ -435,7 +448,7 @@ static void end_fetch(struct tls_login *login)
 {
 	while (login->asked > 0)
 		end(admin_in_turn(login, --login->asked));
-	login->is_denied = false;
+	login->is_denied = login->has_reached_node = false;
 }
 
 /* Returns whether each running request has had its head start. However many nodes are silent, all

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The Python package as the user "shop" of test_tickets.sh: sealed_client.py FOLDER [replay | crowd | file | ports]."""
+"""The Python package as the user "shop" of test_tickets.sh: sealed_client.py FOLDER [replay | crowd | file | ports | busy | chdir]."""
 import asyncio
 import concurrent.futures
 import ctypes
+import http.server
 import os
 import pathlib
 import select
 import socket
+import ssl
 import sys
 import threading
 import time
@@ -128,6 +130,38 @@ def reach_the_usual_ports():
         assert "answered 401" in error_of(lambda: godwit.Client("127.0.0.1", connect_timeout=20, login=wrong))
 
 
+class BusyNode(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.wfile.write(b'HTTP/1.0 503 Busy\r\n\r\n{"error": {"message": "it is starting"}}')
+
+
+def name_the_port_that_answers():
+    """No node runs. First nothing listens, and then a node of the chart is played."""
+    def connect():
+        godwit.Client("127.0.0.1", connect_timeout=2, login=login(admin=None))
+
+    assert "from 127.0.0.1 at port 7780 or 7781: Connection refused" in (error := error_of(connect)), error
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(FILES / "node.pem", FILES / "node.key")
+    server = http.server.HTTPServer(("127.0.0.1", 7780), BusyNode)
+    server.socket = context.wrap_socket(server.socket, server_side=True)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    assert "from 127.0.0.1:7780: it answered 503: it is starting" in (error := error_of(connect)), error
+
+
+def change_the_directory():
+    """Only the user admin may read the key, so the client needs its CA and its secret file again."""
+    file = FILES / "app.secret"
+    file.write_text(SECRET)
+    os.chdir(FILES)
+    client = godwit.Client("127.0.0.1", connect_timeout=20, login=godwit.Login(ca_file="ca.pem", secret_file="app.secret"))
+    os.chdir("/")
+    assert is_denied(lambda: client.get("bank:1"))
+    file.write_text((FILES / "admin.secret").read_text())
+    assert client.get("bank:1") is None
+
+
 def refusal_of(**fields):
     try:
         godwit.Client("127.0.0.1", login=login(**{"secret": None, **fields}))
@@ -156,6 +190,8 @@ def use_a_secret_file():
     client.set("shop:1", b"apples")
     logins, calls = count_logins(lambda: client.get("bank:1"), 2)
     assert logins == 0 and calls > 20, (logins, calls)
+    logins, calls = count_logins(lambda: client.set("bank:1", b"s" * 300000), 2)
+    assert logins == 0 and calls > 2, (logins, calls)
 
     print("remove the user", flush=True)
     wait_until(lambda: is_denied(lambda: client.get("shop:1")))
@@ -208,6 +244,10 @@ elif sys.argv[2:] == ["file"]:
     use_a_secret_file()
 elif sys.argv[2:] == ["ports"]:
     reach_the_usual_ports()
+elif sys.argv[2:] == ["busy"]:
+    name_the_port_that_answers()
+elif sys.argv[2:] == ["chdir"]:
+    change_the_directory()
 elif sys.argv[2:]:
     replay()
 else:

@@ -160,6 +160,20 @@ test_a_login_without_a_port_reaches_both_usual_ones() {
 	node_stop a
 }
 
+test_a_login_without_a_port_names_the_one_that_answers() {
+	skip_when_sanitized
+	net_create a
+	make_files 127.0.0.1
+	sealed_client busy >"$WORK/output" 2>&1 || fail "the client"
+}
+
+test_a_login_finds_its_files_after_a_change_of_directory() {
+	skip_when_sanitized
+	lone_node
+	sealed_client chdir >"$WORK/output" 2>&1 || fail "the client"
+	node_stop a
+}
+
 test_a_secret_file_causes_no_storm_of_logins_after_a_removal() {
 	skip_when_sanitized
 	lone_node
