@@ -68,10 +68,12 @@ struct godwit_login {
 GODWIT_API enum godwit_status godwit_tls_create(struct godwit_security **security,
 						const struct godwit_login *login);
 
-/* Why the creation or the last login has failed; "" if neither has. Valid until the handle's next call. Accepts NULL. */
+/* Why the creation or the last login has failed, or else why the secret file is unusable at present; "" if all is well. Valid until the
+ * handle's next call. Accepts NULL.
+ */
 GODWIT_API const char *godwit_tls_error(const struct godwit_security *security);
 
-/* Writes why the last login has failed, or "" if it has not. Use this where several threads share 'security'. 512 bytes are enough.
+/* Writes the same text to 'text'. Use this where several threads share 'security'. 512 bytes are enough.
  * A 'security' of NULL counts as a creation that has run out of memory.
  */
 GODWIT_API void godwit_tls_copy_error(const struct godwit_security *security, char *text,
