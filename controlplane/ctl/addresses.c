@@ -243,9 +243,13 @@ static bool choose_admin(struct ctl *ctl, struct hello_probe *servers)
 	for (size_t i = 0; i < servers->count; i++)
 		is_here |= this_host_has(&servers->addresses[i]);
 	local = try_admin(ctl, servers, client_default_admin(), is_here);
-	if (local != ADMIN_MATCH_YES && admin_is_secure(ctl))
+	if (local != ADMIN_MATCH_YES && admin_is_secure(ctl)) {
 		of_init = try_admin(ctl, servers, admin_at_servers(ctl, CLIENT_ADMIN_PORT_OF_INIT),
 				    true);
+		/* The user should hear of a wrong CA, and not that the default port is closed. */
+		if (of_init == ADMIN_MATCH_NO && ctl->is_certificate_refused)
+			of_init = ADMIN_MATCH_WITHHELD;
+	}
 	if (local == ADMIN_MATCH_YES || of_init == ADMIN_MATCH_YES)
 		return true;
 	/* A node at 127.0.0.1 is more likely to have that admin address than one at 127.0.0.2. */

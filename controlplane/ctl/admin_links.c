@@ -225,6 +225,7 @@ static void on_tls_progress(const SSL *ssl, int where, int alert)
 	if (!exchange || exchange->tls_failure)
 		return;
 	link->awaits_handshake &= where != SSL_CB_HANDSHAKE_DONE;
+	exchange->is_certificate_refused = verdict != X509_V_OK;
 	if (verdict != X509_V_OK)
 		exchange->tls_failure = X509_verify_cert_error_string(verdict);
 	else if (where == SSL_CB_READ_ALERT && (alert & 0xff) != SSL_AD_CLOSE_NOTIFY)

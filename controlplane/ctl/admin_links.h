@@ -38,6 +38,8 @@ struct admin_exchange {
 	const char *tls_failure;
 	/* The handshake has failed only because the node has closed the connection. */
 	bool is_tls_cut_short;
+	/* The node has shown a certificate, and this program has refused it. */
+	bool is_certificate_refused;
 };
 
 /* Returns nullptr without memory. It opens nothing yet. */

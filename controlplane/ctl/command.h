@@ -57,6 +57,8 @@ struct ctl {
 	bool is_server_checked; /* see addresses.h */
 	bool is_admin_checked;
 	bool has_admin_answered; /* The last request to 'admin' has got a reply or a refusal. */
+	/* The last request to 'admin' has failed, because its certificate is not trusted. */
+	bool is_certificate_refused;
 	/* The failure that was last printed is one that a node also causes while it restarts. */
 	bool may_failure_pass;
 	bool prefers_wait;       /* The node may hold its reply until a join or a leave is over. */

@@ -35,6 +35,29 @@ test_every_tcp_port_speaks_tls() {
 	node_stop a/1
 }
 
+# expect_no_wait MESSAGE OPTION...: the check gives up at once, with that message.
+expect_no_wait() {
+	expect_equal "exit code with ${*:2}" "$(code_of in_net a timeout 20 "$GODWITCTL" "${@:2}" cluster check --wait 1h)" 3
+	expect_match "its message" "$(cat "$WORK/output")" "$1"
+}
+
+test_the_check_does_not_wait_with_a_wrong_or_missing_ca() {
+	net_create a
+	"$GODWITCTL" secure init "$WORK/own" 127.0.0.1 >/dev/null
+	"$GODWITCTL" secure init "$WORK/other" 127.0.0.1 >/dev/null
+	ctl a --server 127.0.0.1 --ca-file "$WORK/own/ca.pem" cluster check --wait 1m >"$WORK/verdict" 2>&1 &
+	local waiting=$!
+	wait_until 10 grep -q 'cannot reach' "$WORK/verdict"
+	expect_equal "exit code without a node" "$(code_of ctl a cluster check --wait 1s)" 3
+	expect_match "its message" "$(cat "$WORK/output")" 'does not answer after 1s'
+	node_launch a/1 --set data.port.kind=socket --set admin.listen=off --set admin.tls_listen=127.0.0.1:7781 \
+		--set tls.certificate_file="$WORK/own/node.pem" --set tls.key_file="$WORK/own/node.key"
+	wait $waiting || fail "the wait with the right CA: $(cat "$WORK/verdict")"
+	expect_no_wait 'give --ca-file' --admin 127.0.0.1:7781
+	expect_no_wait 'uses HTTPS on port 7781' --server 127.0.0.1
+	expect_no_wait 'no TLS with 127.0.0.1:7781' --server 127.0.0.1 --ca-file "$WORK/other/ca.pem"
+}
+
 test_clients_need_a_certificate_if_the_node_says_so() {
 	prepare
 	sign ann

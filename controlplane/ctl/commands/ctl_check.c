@@ -14,10 +14,13 @@
 #include "controlplane/ctl/views/request_view.h"
 #include "controlplane/util/secret_file.h"
 #include "controlplane/util/tls_context.h"
+#include "dataplane/client/client_default.h"
 
 static constexpr uint32_t POLL_MS = 200;
 /* News reaches the other members within this time. */
 static constexpr uint64_t NEWS_MS_MAX = 3000;
+/* A node that does not answer in clear is tried with TLS once in so many looks. */
+static constexpr uint32_t LOOKS_PER_TLS_PROBE = 10;
 /* The time between two lines of progress grows with the wait, within these bounds. */
 static constexpr uint64_t PROGRESS_MS_MIN = 1000;
 static constexpr uint64_t PROGRESS_MS_MAX = 30000;
@@ -269,6 +272,8 @@ struct told {
 	json_t *findings;
 	/* This is the message of the last look if it got no answer, or nullptr. */
 	char *failure;
+	/* So many looks in a row have got not even a refusal. */
+	uint32_t silent_count;
 	uint64_t next_progress_ms;
 	json_t *progress;
 };
@@ -334,11 +339,23 @@ static void tell_progress(struct ctl *ctl, struct told *told, const json_t *clus
 	json_decref(now);
 }
 
+/* Returns whether this program speaks in clear, although the node is there and speaks TLS. Without a
+ * named admin address, that may also be at the port of `init`.
+ */
+static bool lacks_ca(const struct ctl *ctl)
+{
+	return !admin_is_secure(ctl) &&
+	       (admin_finds_tls(ctl, 0) || (ctl->admin_origin == CTL_BY_DEFAULT &&
+					    admin_finds_tls(ctl, CLIENT_ADMIN_PORT_OF_INIT)));
+}
+
 /* Gets /v1/cluster, and prints a failure only if it differs from the last one. '*cluster' is nullptr
  * after a failure that may pass, and the result is CTL_OK then.
  */
 static enum ctl_exit look(struct ctl *ctl, struct told *told, json_t **cluster)
 {
+	/* This comes before the request, so that a node which has just started answers that. */
+	const bool needs_tls = told->silent_count % LOOKS_PER_TLS_PROBE == 1 && lacks_ca(ctl);
 	FILE *err = ctl->err;
 	char *failure = nullptr;
 	enum ctl_exit code;
@@ -363,6 +380,9 @@ static enum ctl_exit look(struct ctl *ctl, struct told *told, json_t **cluster)
 	told->failure = code == CTL_OK ? nullptr : failure;
 	if (code == CTL_OK)
 		free(failure);
+	told->silent_count = ctl->has_admin_answered ? 0 : told->silent_count + 1;
+	if (needs_tls && !ctl->has_admin_answered)
+		return code;
 	/* A node that has refused with 503 has answered. An unreadable file also gives CTL_ERROR. */
 	return ctl->may_failure_pass && (code == CTL_UNREACHABLE ||
 					 (code == CTL_ERROR && ctl->has_admin_answered))
