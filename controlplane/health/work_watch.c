@@ -273,7 +273,7 @@ static void advance(struct work_watch *watch, const struct cluster *cluster, boo
 	struct work *work = &watch->work;
 	uint64_t copy_bytes, arriving = read_records(cluster, &copy_bytes);
 
-	work->copy_bytes = work->copy_bytes ?: copy_bytes;
+	work->copy_bytes = copy_bytes ?: work->copy_bytes;
 	work->copies_done += watch->tally.copies_gained;
 	if (has_stepped) {
 		watch->advanced_ms = work->stepped_ms = now_ms;

@@ -5,6 +5,7 @@
 
 The members are at 127.0.0.NUMBER. BYTES is what a member has once the shares are even.
 """
+import itertools
 import json
 import sys
 import time
@@ -31,7 +32,9 @@ while not all(is_over.values()):
 for number, looks in seen.items():
     ended, parts = looks[-1][0], [progress["bytes"] / progress["bytes_expected"] for _, progress in looks]
     assert {(progress["kind"], progress["node"]) for _, progress in looks} == {("join", f"n{numbers[-1]}")}, looks
-    assert parts == sorted(parts) and parts[0] < 0.4 and parts[-1] > 0.7, parts
+    # The bytes are rounded, and the size of a copy may change.
+    assert all(later > part - 1e-6 for part, later in itertools.pairwise(parts)), parts
+    assert parts[0] < 0.4 and parts[-1] > 0.7, parts
     assert all(0.85 < progress["bytes_expected"] / share < 1.15 for _, progress in looks), (share, looks[0], looks[-1])
     at, middle = next(look for look, part in zip(looks, parts, strict=True) if part >= 0.5)
     assert 0.3 < middle["eta_ms"] / 1000 / (ended - at) < 3, (middle, ended - at)
