@@ -11,8 +11,9 @@
 
 const char *cluster_phase_name(enum cluster_phase phase);
 
-/* Returns the state that health/work_watch.c keeps with this cluster. */
+/* These return the state that the files of these names in health/ keep with this cluster. */
 struct work_watch *cluster_work_watch(const struct cluster *cluster);
+struct finding_weights *cluster_finding_weights(const struct cluster *cluster);
 
 /* Counts the members that have neither left nor been removed, including this node and dead members.
  */

@@ -13,6 +13,7 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
+#include "controlplane/health/finding_weights.h"
 #include "controlplane/health/work_watch.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/join/old_state.h"
@@ -358,6 +359,7 @@ static void destroy_upper(const struct cluster_upper *upper)
 	free(upper->recovery);
 	free(upper->join);
 	free(upper->work_watch);
+	free(upper->finding_weights);
 	free(upper->dispatch);
 }
 
@@ -368,6 +370,7 @@ int cluster_create(struct cluster **cluster, const struct cluster_options *optio
 		.recovery = recovery_create(),
 		.join = join_create(),
 		.work_watch = work_watch_create(),
+		.finding_weights = finding_weights_create(),
 		.dispatch = calloc(1, sizeof(struct cluster_dispatch)),
 		.act = act,
 		.run_table = run_table,
@@ -375,7 +378,8 @@ int cluster_create(struct cluster **cluster, const struct cluster_options *optio
 	struct cluster *new = NULL;
 	int result;
 
-	if (upper.placement && upper.recovery && upper.join && upper.work_watch && upper.dispatch)
+	if (upper.placement && upper.recovery && upper.join && upper.work_watch &&
+	    upper.finding_weights && upper.dispatch)
 		new = cluster_view_create(options, &upper);
 	if (!new) {
 		destroy_upper(&upper);

@@ -8,8 +8,8 @@
 #include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/cluster/resize.h"
+#include "controlplane/health/finding_weights.h"
 #include "controlplane/health/findings.h"
-#include "controlplane/health/work_watch.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/recovery/contract.h"
 #include "controlplane/table/cluster_table.h"
@@ -470,7 +470,7 @@ uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *pr
 	for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++)
 		checks[i](&findings);
 	causes_assign(problems, findings.count);
-	work_watch_weigh(cluster, problems, findings.count);
+	finding_weights_assign(cluster, problems, findings.count);
 	return findings.count;
 }
 
@@ -485,7 +485,7 @@ void cluster_check_follow_work(struct cluster *cluster)
 	cluster_check_shares(&findings);
 	cluster_check_copies(&findings);
 	cluster_check_snapshots(&findings);
-	work_watch_note_findings(cluster, problems, findings.count);
+	finding_weights_note(cluster, problems, findings.count);
 }
 
 uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *problems)

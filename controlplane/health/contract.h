@@ -11,6 +11,7 @@
 #include "controlplane/health/cluster_check.h"
 #include "controlplane/health/elder.h"
 #include "controlplane/health/finding_kinds.h"
+#include "controlplane/health/finding_weights.h"
 #include "controlplane/health/health_watch.h"
 #include "controlplane/health/margin.h"
 #include "controlplane/health/node_report.h"

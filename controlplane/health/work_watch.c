@@ -2,9 +2,7 @@
 /* Counts work in thousandths of a copy, and turns these into bytes only for a report. */
 #include "controlplane/health/work_watch.h"
 
-#include <rte_common.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "controlplane/cluster/cluster_reports.h"
@@ -16,24 +14,6 @@ static constexpr uint64_t RECORD_AGE_MS = 2000;
 /* The rate is the mean since the oldest of so many samples. */
 static constexpr uint32_t SAMPLE_COUNT = 20;
 static constexpr uint64_t SAMPLE_MS = 1000;
-
-/* A healthy cluster has these findings for a while. */
-static const struct work_kind {
-	const char *name;
-	/* The finding has not stalled as long as copies and moves advance. */
-	bool follows_copies;
-	/* The finding is work only while copies are due, and not if no member can take them. */
-	bool needs_copies;
-} work_kinds[] = {
-	{ .name = "copies_in_one_zone", .follows_copies = true, .needs_copies = true },
-	{ .name = "copies_missing", .follows_copies = true, .needs_copies = true },
-	{ .name = "leaving", .follows_copies = true },
-	{ .name = "member_fenced" },
-	{ .name = "no_share", .follows_copies = true },
-	{ .name = "rebalancing", .follows_copies = true },
-	{ .name = "unsaved", .follows_copies = true },
-	{ .name = "voters_changing" },
-};
 
 enum purpose { FOR_REBALANCE, FOR_REPAIR, FOR_JOIN, FOR_LEAVE };
 
@@ -72,8 +52,6 @@ struct work_watch {
 	struct tally tally;
 	struct work work;
 	uint64_t advanced_ms;
-	/* Each kind has been reported since this time, or it is 0. */
-	uint64_t found_ms[RTE_DIM(work_kinds)];
 	struct partition_goal holders[PARTITION_COUNT_MAX];
 };
 
@@ -345,55 +323,12 @@ bool work_watch_progress(const struct cluster *cluster, struct work_progress *pr
 	return progress->partitions_left > 0;
 }
 
-/* ---- work or trouble ---- */
-
-void work_watch_note_findings(struct cluster *cluster, const struct cluster_problem *problems,
-			      uint32_t count)
+uint64_t work_watch_advanced_ms(const struct cluster *cluster)
 {
-	struct work_watch *watch = cluster_work_watch(cluster);
-
-	for (size_t k = 0; k < RTE_DIM(work_kinds); k++) {
-		const bool is_found = cluster_problem_find(problems, count, work_kinds[k].name);
-
-		watch->found_ms[k] = is_found ? watch->found_ms[k] ?: cluster_now(cluster) : 0;
-	}
+	return cluster_work_watch(cluster)->advanced_ms;
 }
 
-static bool is_work(const struct cluster *cluster, const char *name)
+bool work_watch_has_copies_due(const struct cluster *cluster)
 {
-	const struct work_watch *watch = cluster_work_watch(cluster);
-	const uint64_t now_ms = cluster_now(cluster);
-
-	for (size_t k = 0; k < RTE_DIM(work_kinds); k++) {
-		const struct work_kind *kind = &work_kinds[k];
-		const uint64_t since_ms = MAX(watch->found_ms[k] ?: now_ms,
-					      kind->follows_copies ? watch->advanced_ms : 0);
-
-		if (strcmp(kind->name, name) == 0)
-			return now_ms < since_ms + WORK_STALL_MS &&
-			       (!kind->needs_copies || watch->tally.copies_due > 0);
-	}
-	return false;
-}
-
-/* Work that makes requests fail is trouble at once. */
-static bool has_effects(const struct cluster_problem *problems, uint32_t count, const char *kind)
-{
-	for (uint32_t i = 0; i < count; i++) {
-		if (problems[i].cause && strcmp(problems[i].cause, kind) == 0)
-			return true;
-	}
-	return false;
-}
-
-void work_watch_weigh(const struct cluster *cluster, struct cluster_problem *problems,
-		      uint32_t count)
-{
-	for (struct cluster_problem *problem = problems; problem < problems + count; problem++) {
-		if (!problem->cause && is_work(cluster, problem->kind) &&
-		    !has_effects(problems, count, problem->kind))
-			problem->weight = FINDING_WAIT;
-		else
-			problem->weight = problem->is_notice ? FINDING_NOTICE : FINDING_PROBLEM;
-	}
+	return cluster_work_watch(cluster)->tally.copies_due > 0;
 }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Follows the ordinary work of a cluster: how far its join, leave or repair is, and whether it has
- * stalled.
+/* Follows the ordinary work of a cluster: how far its join, leave or repair is.
  *
  * Each member counts for itself, from the table that all share. A copy is due if a goal names a
  * node that lacks it, or if the partition has too few. It is done when the table names that node.
@@ -13,10 +12,7 @@
 #define CONTROLPLANE_HEALTH_WORK_WATCH_H
 
 #include "controlplane/cluster/contract.h"
-#include "controlplane/health/cluster_check.h"
 
-/* Work that has not advanced for so long is trouble. */
-constexpr uint64_t WORK_STALL_MS = 60000;
 /* The daemon calls work_watch_look() at this interval. */
 constexpr uint32_t WORK_WATCH_INTERVAL_MS = 200;
 
@@ -42,12 +38,10 @@ void work_watch_look(struct cluster *cluster);
 /* Returns false if the last look has found no copy and no move to be due. */
 bool work_watch_progress(const struct cluster *cluster, struct work_progress *progress);
 
-/* Sets the weight of each finding. Their causes must have been assigned. */
-void work_watch_weigh(const struct cluster *cluster, struct cluster_problem *problems,
-		      uint32_t count);
+/* Returns when the last piece of work has begun, or when a copy or a move has last advanced. */
+uint64_t work_watch_advanced_ms(const struct cluster *cluster);
 
-/* Notes since when each kind of work has been among the findings. */
-void work_watch_note_findings(struct cluster *cluster, const struct cluster_problem *problems,
-			      uint32_t count);
+/* Returns whether a copy is due that some member can take. */
+bool work_watch_has_copies_due(const struct cluster *cluster);
 
 #endif
