@@ -474,7 +474,9 @@ uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *pr
 	return findings.count;
 }
 
-/* Only the checks that can find work are run, because some of the others make whole plans. */
+/* Only the checks that can find work are run. They make a whole plan only while a taker owns nothing
+ * and nothing moves, or while the number of copies waits to be raised.
+ */
 void cluster_check_follow_work(struct cluster *cluster)
 {
 	struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];

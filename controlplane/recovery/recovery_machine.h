@@ -47,8 +47,9 @@ bool recovery_is_under_way(const struct cluster *cluster);
 /* Whether the table names this node as the owner, although it has no items of the partition and is not taking it. */
 bool recovery_is_lost_here(const struct cluster *cluster, uint32_t partition);
 
-/* Works like recovery_is_lost_here(), for reports. It leaves out a partition whose items this node
- * has in memory, and is about to serve.
+/* Works like recovery_is_lost_here(), but leaves out a partition whose items this node has in memory,
+ * and is about to serve. NODE_TROUBLE_RESTORING follows this, and makes the other members delay
+ * plans and keep dead members whose files may be needed.
  */
 bool recovery_lacks_items(const struct cluster *cluster, uint32_t partition);
 
