@@ -46,7 +46,8 @@ static const struct finding_kind {
 	  "This node refuses all writes, because the cluster keeps fewer copies than "
 	  "`cluster.copies_min`.",
 	  "Run `godwitctl cluster copies N`." },
-	{ "copies_in_one_zone", "wait, problem", "Some partitions have all their copies in one zone.",
+	{ "copies_in_one_zone", "wait, problem",
+	  "Some partitions have all their copies in one zone.",
 	  "Wait for the replicas to move. If they do not, the owner's log says why." },
 	{ "copies_missing", "wait, problem", "Partitions have fewer copies than they should.",
 	  "Stop no node. If the copies are not made, start or add a node, or delete items." },
@@ -121,7 +122,8 @@ static const struct finding_kind {
 	  "This node has a short `cluster.failover_ms`, and has lost its lease three times with"
 	  " less than a minute between.",
 	  "Raise the option on all members, or relieve their CPUs and network." },
-	{ "leaving", "wait, notice", "A member that stops or leaves is still handing its copies over.",
+	{ "leaving", "wait, notice",
+	  "A member that stops or leaves is still handing its copies over.",
 	  "Stop no other node until it has ended." },
 	{ "limit_reached", "advice", "A pool or a queue of a member was full lately.",
 	  "Follow the text, which names the limit and its counter." },
@@ -184,7 +186,7 @@ static const struct finding_kind {
 	  "A command has limited a member's copies, and its options do not have that limit.",
 	  "Give `godwitctl migrations total-rate` or `rate` the option's value at that member, "
 	  "usually `none`." },
-	{ "rebalancing", "wait, problem", 
+	{ "rebalancing", "wait, problem",
 	  "Partitions are moving, or wait for their turn. The last replicas of a join fail only "
 	  "the strict check.",
 	  "Stop no node until `godwitctl migrations` shows none." },
@@ -248,7 +250,8 @@ static const struct finding_kind {
 	  "answer.",
 	  "Start them again. For each that is off for good, `godwitctl cluster remove NODE "
 	  "--is-off` gives it and its data up." },
-	{ "voters_changing", "wait, problem", "The cluster is admitting a node, or choosing its voters.",
+	{ "voters_changing", "wait, problem",
+	  "The cluster is admitting a node, or choosing its voters.",
 	  "Wait a few seconds before you stop a node." },
 	{ "votes_unsaved", "problem",
 	  "A member could not write its votes to the disk. While the disks of most voters hang, "

@@ -57,7 +57,8 @@ static bool is_work(const struct cluster *cluster, const char *name)
 
 	for (size_t k = 0; k < RTE_DIM(work_kinds); k++) {
 		const struct work_kind *kind = &work_kinds[k];
-		const uint64_t advanced_ms = kind->follows_copies ? work_watch_advanced_ms(cluster) : 0;
+		const uint64_t advanced_ms =
+			kind->follows_copies ? work_watch_advanced_ms(cluster) : 0;
 
 		if (strcmp(kind->name, name) == 0)
 			return now_ms < MAX(found_ms[k] ?: now_ms, advanced_ms) + WORK_STALL_MS &&

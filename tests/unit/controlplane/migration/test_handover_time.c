@@ -66,7 +66,8 @@ static void copies_of_nearly_empty_partitions_do_not_count(void)
 	struct handover_speed speed = { 0 };
 
 	for (uint64_t i = 1; i <= 256; i++)
-		handover_speed_look(&speed, &(struct handover_load){ .bytes = 500 * i, .items = 10 * i },
+		handover_speed_look(&speed,
+				    &(struct handover_load){ .bytes = 500 * i, .items = 10 * i },
 				    10 * i, true);
 	CU_ASSERT_EQUAL(handover_time_ms(&speed, &ten_gb, 0, HANDOVER_AT_BEST), PLAN_MS + 10000);
 }
