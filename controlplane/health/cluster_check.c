@@ -347,7 +347,12 @@ static void check_partitions(struct findings *f)
 		if (unserved++ == 0)
 			first = p;
 	}
-	if (unserved > 0)
+	if (unserved == 1)
+		cluster_check_found(f, "unserved",
+				    "no node serves partition %u: run godwitctl partitions to see "
+				    "its owner, and check that node",
+				    first);
+	else if (unserved > 1)
 		cluster_check_found(f, "unserved",
 				    "no node serves %u partitions, the first is %u: run godwitctl "
 				    "partitions to see their owners, and check those nodes",

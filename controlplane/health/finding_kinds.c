@@ -113,7 +113,7 @@ static const struct finding_kind {
 	  "Load them again, and run `godwitctl cluster accept-loss`." },
 	{ "join_refused", "problem", "A node cannot join this cluster.",
 	  "Correct what the text names, and start that node again." },
-	{ "joining", "problem", "This node has not joined its cluster yet.",
+	{ "joining", "wait, problem", "This node has not joined its cluster yet.",
 	  "Start the nodes of `cluster.join`, and allow TCP and UDP to their port. A new "
 	  "cluster needs `cluster.expect` or `cluster.bootstrap`." },
 	{ "large_tag", "advice", "The keys of one hash tag take much of a node's memory.",
@@ -155,7 +155,7 @@ static const struct finding_kind {
 	  "Wait twice `cluster.fence_ms` and a second." },
 	{ "no_cluster", "problem", "This node is in no cluster, and knows no member.",
 	  "Check `cluster.join`, or run `godwitctl cluster join` or `godwitctl cluster create`." },
-	{ "no_failover", "problem",
+	{ "no_failover", "wait, problem",
 	  "Two members cannot fail over, because one alone is no majority.",
 	  "Add a third node. With `cluster.weight: 0` it only votes." },
 	{ "no_majority", "problem",

@@ -50,6 +50,13 @@ void finding_weights_note(struct cluster *cluster, const struct cluster_problem 
 	}
 }
 
+/* The watch learns only at its next look that the members who have just joined can take copies. */
+static bool has_new_takers(const struct cluster *cluster)
+{
+	return work_watch_is_forming(cluster) &&
+	       cluster_count_takers(cluster, 0, 0) > cluster_backups_wanted(cluster);
+}
+
 static bool is_work(const struct cluster *cluster, const char *name)
 {
 	const uint64_t *found_ms = cluster_finding_weights(cluster)->found_ms;
@@ -62,9 +69,21 @@ static bool is_work(const struct cluster *cluster, const char *name)
 
 		if (strcmp(kind->name, name) == 0)
 			return now_ms < MAX(found_ms[k] ?: now_ms, advanced_ms) + WORK_STALL_MS &&
-			       (!kind->needs_copies || work_watch_has_copies_due(cluster));
+			       (!kind->needs_copies || work_watch_has_copies_due(cluster) ||
+				has_new_takers(cluster));
 	}
 	return false;
+}
+
+/* A new cluster lacks members for a moment, and a node serves nothing before it has joined. */
+static bool is_forming(const struct cluster *cluster, const struct cluster_problem *problem)
+{
+	const char *kind = problem->cause ?: problem->kind;
+
+	if (strcmp(kind, "joining") == 0)
+		return work_watch_is_forming(cluster);
+	return work_watch_awaits_members(cluster) &&
+	       (strcmp(kind, "copies_missing") == 0 || strcmp(kind, "no_failover") == 0);
 }
 
 /* Work that makes requests fail is trouble at once. */
@@ -81,8 +100,9 @@ void finding_weights_assign(const struct cluster *cluster, struct cluster_proble
 			    uint32_t count)
 {
 	for (struct cluster_problem *problem = problems; problem < problems + count; problem++) {
-		if (!problem->cause && is_work(cluster, problem->kind) &&
-		    !has_effects(problems, count, problem->kind))
+		if (is_forming(cluster, problem) ||
+		    (!problem->cause && is_work(cluster, problem->kind) &&
+		     !has_effects(problems, count, problem->kind)))
 			problem->weight = FINDING_WAIT;
 		else
 			problem->weight = problem->is_notice ? FINDING_NOTICE : FINDING_PROBLEM;

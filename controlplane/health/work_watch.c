@@ -7,6 +7,7 @@
 
 #include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/resize.h"
+#include "controlplane/join/contract.h"
 #include "controlplane/placement/contract.h"
 
 /* A record may still count a copy as unfinished for so long after the table has named it. */
@@ -47,6 +48,10 @@ struct work {
 
 struct work_watch {
 	uint64_t looked_ms;
+	/* This node has been in this phase since this time, which is 0 before the first look. */
+	enum cluster_phase phase;
+	uint64_t phase_ms;
+	bool has_formed;
 	/* This taker has owned nothing at the last look, or it is 0. */
 	uint64_t newcomer;
 	struct tally tally;
@@ -142,6 +147,48 @@ static struct tally count_copies(struct work_watch *watch, const struct cluster 
 	return tally;
 }
 
+/* ---- a new cluster ---- */
+
+static uint32_t count_members(const struct cluster *cluster, bool (*is)(const struct member *))
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++)
+		count += is(membership_at(cluster_members(cluster), i));
+	return count;
+}
+
+static bool lacks_members(const struct cluster *cluster)
+{
+	return count_members(cluster, member_stays) < cluster_config_of(cluster)->expected;
+}
+
+bool work_watch_is_forming(const struct cluster *cluster)
+{
+	const struct work_watch *watch = cluster_work_watch(cluster);
+	const enum cluster_phase phase = cluster_phase(cluster);
+
+	if (watch->has_formed || cluster_config_of(cluster)->expected == 0 ||
+	    (watch->phase_ms != 0 && watch->phase == phase &&
+	     cluster_now(cluster) >= watch->phase_ms + WORK_FORMING_MS))
+		return false;
+	if (phase == CLUSTER_JOINING)
+		return !cluster_remembers(cluster);
+	return phase == CLUSTER_MEMBER && count_members(cluster, member_is_absent) == 0;
+}
+
+bool work_watch_awaits_members(const struct cluster *cluster)
+{
+	return work_watch_is_forming(cluster) && lacks_members(cluster);
+}
+
+static void follow_phase(struct work_watch *watch, const struct cluster *cluster)
+{
+	if (watch->phase_ms == 0 || watch->phase != cluster_phase(cluster))
+		watch->phase_ms = cluster_now(cluster);
+	watch->phase = cluster_phase(cluster);
+}
+
 /* ---- what it is for ---- */
 
 static bool has_goal(const struct cluster *cluster, uint64_t id)
@@ -189,7 +236,8 @@ static uint64_t find_absent(const struct cluster *cluster)
 }
 
 /* A join keeps its name until its end, although the newcomer soon owns partitions. So does a
- * repair, although the last copies may only be moved.
+ * repair, although the last copies may only be moved. The first replicas of a new cluster are made
+ * before any plan, and repair nothing.
  */
 static void name_work(struct work_watch *watch, const struct cluster *cluster, uint64_t newcomer)
 {
@@ -198,7 +246,7 @@ static void name_work(struct work_watch *watch, const struct cluster *cluster, u
 
 	if (work->purpose == FOR_JOIN && member_is_taker(find_member(cluster, work->node)))
 		newcomer = work->node;
-	else if (!has_goal(cluster, newcomer))
+	else if (!has_goal(cluster, newcomer) && !work_watch_is_forming(cluster))
 		newcomer = has_goal(cluster, watch->newcomer) ? watch->newcomer : 0;
 
 	if (leaving && leaving->weight > 0) {
@@ -275,6 +323,7 @@ void work_watch_look(struct cluster *cluster)
 	const struct tally before = watch->tally;
 	uint64_t newcomer;
 
+	follow_phase(watch, cluster);
 	/* The total is not known while a plan is entered in pieces. */
 	if (!cluster_uses_table(cluster) || placement_plan(cluster)->next != 0)
 		return;
@@ -283,6 +332,7 @@ void work_watch_look(struct cluster *cluster)
 	newcomer = find_newcomer(cluster);
 	if (watch->tally.partitions_left == 0) {
 		watch->work = (struct work){};
+		watch->has_formed |= watch->phase == CLUSTER_MEMBER && !lacks_members(cluster);
 	} else {
 		if (before.partitions_left == 0)
 			watch->advanced_ms = watch->looked_ms;

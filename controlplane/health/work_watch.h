@@ -16,6 +16,9 @@
 /* The daemon calls work_watch_look() at this interval. */
 constexpr uint32_t WORK_WATCH_INTERVAL_MS = 200;
 
+/* Nodes that are started together find each other within this time, and then join within it. */
+constexpr uint64_t WORK_FORMING_MS = 20000;
+
 struct work_progress {
 	/* This is "join", "leave", "repair" or "rebalance". */
 	const char *kind;
@@ -40,6 +43,14 @@ bool work_watch_progress(const struct cluster *cluster, struct work_progress *pr
 
 /* Returns when the last piece of work has begun, or when a copy or a move has last advanced. */
 uint64_t work_watch_advanced_ms(const struct cluster *cluster);
+
+/* Returns whether this node has only just started or joined, and has not yet seen the members of
+ * cluster.expect with all their copies. That ends after WORK_FORMING_MS, or when a member fails.
+ */
+bool work_watch_is_forming(const struct cluster *cluster);
+
+/* Returns whether the cluster is forming, and some members of cluster.expect have yet to join. */
+bool work_watch_awaits_members(const struct cluster *cluster);
 
 /* Returns whether a copy is due that some member can take. */
 bool work_watch_has_copies_due(const struct cluster *cluster);

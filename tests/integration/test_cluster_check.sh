@@ -118,6 +118,13 @@ test_a_node_whose_seeds_have_no_address_yet_is_not_told_to_found() {
 	! finds a 'cluster create' || fail "it is told to found a cluster"
 }
 
+test_a_new_node_waits_for_the_others_and_then_has_a_problem() {
+	cluster_net_create a
+	cluster_start a --set cluster.join=10.77.0.1:7800,10.77.0.2:7800 --set cluster.expect=2
+	wait_until 10 finds a '^wait +this node has not joined yet'
+	wait_until 40 finds a '^problem +this node has not joined yet'
+}
+
 # Each time the first order that is given is followed as it stands.
 test_two_of_three_are_gone_for_good() {
 	local name
