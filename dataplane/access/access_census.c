@@ -41,7 +41,7 @@ static uint64_t weight_of(const struct census_client *client)
 /* Returns how much the client matters to an operator who wants to remove the old secrets. */
 static uint32_t urgency_of(const struct census_client *client)
 {
-	if (client->secret != CENSUS_SECRET_OLD)
+	if (client->secret < CENSUS_SECRET_OLD)
 		return 0;
 	return client->is_silent ? 1 : 2;
 }

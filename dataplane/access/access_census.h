@@ -16,6 +16,8 @@ enum census_secret : uint8_t {
 	CENSUS_SECRET_NONE,
 	CENSUS_SECRET_NEWEST,
 	CENSUS_SECRET_OLD,
+	/* The secret has been taken out of users.file, so the client is denied. */
+	CENSUS_SECRET_REMOVED,
 };
 
 /* This sums up all connections or sessions that one machine has to one protocol as one user. Those

@@ -42,6 +42,8 @@ static struct census_client describe_client(const struct slice *slice, struct no
 	if (slice->users && !user)
 		snprintf(client.user, sizeof(client.user), "%s",
 			 proof->kind == USER_BY_NOTHING ? "(guest)" : "(removed)");
+	if (slice->users && !user && proof->kind == USER_BY_SECRET)
+		client.secret = CENSUS_SECRET_REMOVED;
 	return client;
 }
 

@@ -73,7 +73,8 @@ test_a_password_changes_under_clients_of_the_data_port() {
 	wait_until 20 lists '^ *0 .* app +old +([3-9]|[1-5][0-9])s$' --old-secrets
 
 	"$GODWITCTL" user remove "$secrets/users" app --old-secrets >"$WORK/output"
-	wait_until 20 lists '^no node knows an old secret' --old-secrets
+	wait_until 20 lists ' data .* \(removed\) +removed ' --old-secrets
+	! lists '^no connection' --old-secrets || fail "an all-clear beside a client whose secret was removed"
 	lists ' data .* \(removed\) ' || fail "the crashed client has lost its row"
 }
 

@@ -19,7 +19,8 @@
 static json_t *client_json(const struct census_client *client)
 {
 	static const char *const secrets[] = { [CENSUS_SECRET_NEWEST] = "newest",
-					       [CENSUS_SECRET_OLD] = "old" };
+					       [CENSUS_SECRET_OLD] = "old",
+					       [CENSUS_SECRET_REMOVED] = "removed" };
 	char text[FRONT_CLIENT_TEXT_SIZE];
 	json_t *object = json_pack(
 		"{ss ss si sI sI sI ss?}", "address", front_client_text(client->address, text),
@@ -62,9 +63,10 @@ static json_t *append_client(json_t *list, const struct census_client *client)
 	return nullptr;
 }
 
+/* A client whose secret was removed has missed the change too. */
 static bool is_old(const struct census_client *client, bool is_silent)
 {
-	return client->secret == CENSUS_SECRET_OLD && client->is_silent == is_silent;
+	return client->secret >= CENSUS_SECRET_OLD && client->is_silent == is_silent;
 }
 
 static json_t *list_old(const struct client_findings *findings, bool is_silent, uint32_t rows_max)

@@ -247,6 +247,15 @@ static void print_all_clear(const json_t *clients, bool has_silent, FILE *out)
 		seconds_text(history, json_integer_at(clients, "history_s")));
 }
 
+static bool has_removed_secret(const json_t *rows)
+{
+	for (size_t i = 0; i < json_array_size(rows); i++) {
+		if (strcmp(json_text_at(json_array_get(rows, i), "secret"), "removed") == 0)
+			return true;
+	}
+	return false;
+}
+
 int request_view_old_secrets(const json_t *clients, FILE *out)
 {
 	const bool has_silent =
@@ -257,6 +266,10 @@ int request_view_old_secrets(const json_t *clients, FILE *out)
 	if (json_array_size(json_value_at(clients, "with_old_secret")) == 0)
 		print_all_clear(clients, has_silent, out);
 	result = print_client_rows(clients, "with_old_secret", true, out);
+	if (has_removed_secret(json_value_at(clients, "with_old_secret")))
+		fputs("the clients whose secret was removed are denied: give them a valid secret, "
+		      "put theirs back, or stop them\n",
+		      out);
 	if (result != 0 || !has_silent)
 		return result;
 	fputs("\nthese clients with an old secret have been silent for over an hour; they have "

@@ -230,7 +230,8 @@ static void an_idle_session_follows_the_users(void)
 
 	unit_set_users(node->shared, node->period, users + 1, 1, 1, 0);
 	CU_ASSERT_STRING_EQUAL(row_of(A, HOST).user, "(removed)");
-	CU_ASSERT_EQUAL(row_of(A, HOST).secret, CENSUS_SECRET_NONE);
+	CU_ASSERT_EQUAL(row_of(A, HOST).secret, CENSUS_SECRET_REMOVED);
+	CU_ASSERT_EQUAL(row_of(A, OTHER_HOST).secret, CENSUS_SECRET_NONE);
 	unit_cluster_destroy(&cluster);
 }
 

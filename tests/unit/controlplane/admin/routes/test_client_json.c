@@ -67,6 +67,20 @@ static void each_list_has_its_heaviest_clients(void)
 	json_decref(answers);
 }
 
+static void a_removed_secret_is_listed_with_the_old_ones(void)
+{
+	struct census_client client = { .address = node_address_ipv4(0x0a000007, 9),
+					.protocol = "data",
+					.secret = CENSUS_SECRET_REMOVED };
+	json_t *list = clients_json(&(struct client_findings){ .clients = &client, .count = 1 },
+				    CLIENT_ROWS_DEFAULT);
+	const json_t *row = json_array_get(json_object_get(list, "with_old_secret"), 0);
+
+	CU_ASSERT_TRUE_FATAL(has_rows(list, "with_old_secret", 1, "10.0.0.7:9"));
+	CU_ASSERT_STRING_EQUAL(json_string_value(json_object_get(row, "secret")), "removed");
+	json_decref(list);
+}
+
 static void the_counts_include_the_rows_that_are_left_out(void)
 {
 	static struct census_client clients[CLIENTS];
@@ -204,6 +218,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(each_list_has_its_heaviest_clients),
+		UNIT_TEST(a_removed_secret_is_listed_with_the_old_ones),
 		UNIT_TEST(the_counts_include_the_rows_that_are_left_out),
 		UNIT_TEST(nodes_that_cannot_tell_are_named),
 		UNIT_TEST(a_node_with_as_many_but_other_old_secrets_cannot_tell),
