@@ -92,8 +92,8 @@ static const struct global_option options[] = {
 	{ "timeout", 0, "TIME",
 	  "time to wait for an answer: 250ms, 2s, ...; a bare number is seconds (2s)",
 	  .apply = apply_timeout,
-	  .accepted =
-		  "a time of more than 0 and at most " DURATION_MAX_TEXT ", such as 250ms or 2s" },
+	  .accepted = "a time with " DURATION_FORM_TEXT ", such as 250ms or 2s, "
+		      "more than 0 and at most " DURATION_MAX_TEXT },
 	{ "wide", 0, NULL,
 	  "add the further columns of a table, and print advice to standard output",
 	  FLAG(is_wide) },

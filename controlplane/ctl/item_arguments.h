@@ -16,7 +16,8 @@
 /* What errors say a time to live may be. */
 #define ITEM_TTL_MAX_TEXT "136 years (49710d)"
 #define ITEM_TTL_TEXT                                                                              \
-	"a time such as 250ms, 10s, 5m, 1h or 30d, at most " ITEM_TTL_MAX_TEXT ", or never"
+	"a time with " DURATION_FORM_TEXT ", such as 90s or 30d, at most " ITEM_TTL_MAX_TEXT       \
+	", or never"
 
 /* Options a command may allow. */
 enum item_option {

@@ -69,7 +69,10 @@ bool bench_argument_time(const struct bench_argument *argument, const char *text
 
 	if (end == text || seconds <= 0) {
 		if (!bench_argument_number(argument, text, -HUGE_VAL, HUGE_VAL, &number))
-			return false;
+			return bench_argument_refuse(
+				argument,
+				"'%s' is not a time with one number and one unit, such as 90s",
+				text);
 		seconds = unit_seconds(unit);
 	}
 	*time = number * seconds / unit_seconds(unit);

@@ -256,6 +256,9 @@ def empty_join(browser: Browser) -> None:
                    f"answer.progress = {json.dumps(progress)}, answer.problems = [{{ weight: 'wait', text: 'moving' }}]")
     wait_for_text(browser, "#progress", "^Node <i>n+ is joining 0 % 1 partition to go$")
     take_pictures(browser, "empty-join")
+    # The size is known before the rate is.
+    change_answers(browser, "v1/cluster", f"answer.progress = {json.dumps(progress | {'bytes': 1024, 'bytes_expected': 4096})}")
+    wait_for_text(browser, "#progress small", "^1[^·]* of 4[^·]*$")
 
 
 def removed_secret(browser: Browser, godwitctl: str, secrets: str) -> None:

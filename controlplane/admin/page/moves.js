@@ -18,7 +18,8 @@ function nameWork({ kind, node: name }) {
 }
 
 /** Describes one job or the cluster's whole work, which have the same fields for that. */
-const paceOf = (work) => [`${bytes(work.bytes)} of ${bytes(Math.max(work.bytes, work.bytes_expected))}`, `${bytes(work.bytes_per_s)}/s`,
+const paceOf = (work) => [`${bytes(work.bytes)} of ${bytes(Math.max(work.bytes, work.bytes_expected))}`,
+	...(work.bytes_per_s > 0 ? [`${bytes(work.bytes_per_s)}/s`] : []),
 	...(work.eta_ms === null ? [] : [`${duration(Math.max(1000, work.eta_ms))} left`])];
 
 function drawBar(element, work, label, facts) {

@@ -451,8 +451,8 @@ enum ctl_exit ctl_check_run(struct ctl *ctl, int argc, char **argv)
 	options.is_mix_accepted = command_take_word(&argc, argv, "--accept-mixed-settings");
 	options.is_strict = command_take_word(&argc, argv, "--strict");
 	if (wait ? duration_parse(wait, &wait_ms) != 0 : command_take_word(&argc, argv, "--wait"))
-		return command_usage(ctl, "--wait needs a time of at most " DURATION_MAX_TEXT
-					  ", such as 90s or 30m");
+		return command_usage(ctl, "--wait needs a time with " DURATION_FORM_TEXT
+					  ", such as 90s or 30m, at most " DURATION_MAX_TEXT);
 	if (argc > 1)
 		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	return wait ? check_until_passed(ctl, &options, wait_ms) : check_once(ctl, &options);

@@ -236,9 +236,10 @@ static enum ctl_exit run_flush(struct ctl *ctl, int argc, char **argv)
 	if (argc > 2)
 		return command_usage(ctl, "unexpected argument '%s'", argv[2]);
 	if (argc == 2 && (duration_parse(argv[1], &delay_ms) != 0 || delay_ms == 0))
-		return command_usage(
-			ctl, "%s: expected a time such as 10s or 5m, at most " DURATION_MAX_TEXT,
-			argv[1]);
+		return command_usage(ctl,
+				     "%s: expected a time with " DURATION_FORM_TEXT
+				     ", such as 10s or 5m, at most " DURATION_MAX_TEXT,
+				     argv[1]);
 	code = data_client_open(ctl, false, &client);
 	if (code != CTL_OK)
 		return code;

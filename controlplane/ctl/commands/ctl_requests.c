@@ -87,8 +87,10 @@ static enum ctl_exit run_slow(struct ctl *ctl, int argc, char **argv)
 	if (argc > 1)
 		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	if (limit && !read_limit(limit, &limit_us))
-		return command_usage(
-			ctl, "--limit: expected a time like 500us, 10ms or 1s, not '%s'", limit);
+		return command_usage(ctl,
+				     "--limit: expected a time with one number and one unit, like "
+				     "500us, 10ms or 1s, at most 71m, not '%s'",
+				     limit);
 	if (!limit && !clears)
 		return show(ctl, "/v1/slow", request_view_slow);
 	order = json_pack("{sb}", "clear", clears);
@@ -234,8 +236,8 @@ const struct command commands_requests[] = {
 	  "estimated from samples.\n"
 	  "--wide adds SECRET, which is old if users.file has a later secret for that user, and "
 	  "otherwise newest. "
-	  "--old-secrets lists the clients with an old one, also idle ones. It fails if it finds "
-	  "none while a member cannot tell.\n",
+	  "--old-secrets lists the clients with an old or removed one, also idle ones. It fails if "
+	  "it finds none while a member cannot tell.\n",
 	  run_clients, COMMAND_LOOKS },
 	{ 0 },
 };

@@ -120,15 +120,18 @@ void cluster_view_progress(const json_t *cluster, FILE *out)
 	const uint64_t left = json_integer_at(progress, "partitions_left");
 	const uint64_t eta_s = (json_integer_at(progress, "eta_ms") + 999) / 1000;
 	char done[TABLE_NUMBER_SIZE], all[TABLE_NUMBER_SIZE], rate[TABLE_NUMBER_SIZE];
-	char time[TABLE_NUMBER_SIZE], amounts[4 * TABLE_NUMBER_SIZE] = "";
+	char time[TABLE_NUMBER_SIZE], amounts[5 * TABLE_NUMBER_SIZE] = "";
+	char pace[2 * TABLE_NUMBER_SIZE] = "";
 
 	if (!json_is_object(progress))
 		return;
-	if (json_integer_at(progress, "bytes_expected") > 0)
-		snprintf(amounts, sizeof(amounts), "%s of %s at %s/s, ",
-			 table_bytes(done, json_number_at(progress, "bytes")),
-			 table_bytes(all, json_number_at(progress, "bytes_expected")),
+	if (json_integer_at(progress, "bytes_per_s") > 0)
+		snprintf(pace, sizeof(pace), " at %s/s",
 			 table_bytes(rate, json_number_at(progress, "bytes_per_s")));
+	if (json_integer_at(progress, "bytes_expected") > 0)
+		snprintf(amounts, sizeof(amounts), "%s of %s%s, ",
+			 table_bytes(done, json_number_at(progress, "bytes")),
+			 table_bytes(all, json_number_at(progress, "bytes_expected")), pace);
 	paragraph_print_field(out, "progress", LABEL_WIDTH,
 			      "%s%s%s: %s%" PRIu64 " partition%s%s%s left",
 			      json_text_at(progress, "kind"), node[0] ? " of " : "", node, amounts,

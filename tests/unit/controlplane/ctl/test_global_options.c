@@ -86,7 +86,8 @@ static void mistakes_name_the_option_and_what_was_expected(void)
 	TAKE(&line, "status", "--timeout", "60d");
 	CU_ASSERT_EQUAL(line.code, CTL_USAGE);
 	CU_ASSERT_PTR_NOT_NULL(strstr(line.messages,
-				      "--timeout 60d: expected a time of more than 0 "
+				      "--timeout 60d: expected a time with one number and one unit "
+				      "(ms, s, m, h or d), such as 250ms or 2s, more than 0 "
 				      "and at most 49.7 days"));
 	line_free(&line);
 	TAKE(&line, "status", "--timeout", "0");

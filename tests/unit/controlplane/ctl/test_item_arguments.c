@@ -72,6 +72,7 @@ static void mistakes_name_the_word(void)
 		const char *complaint;
 	} mistakes[] = {
 		{ "key --ttl", ALL_OPTIONS, "--ttl needs a time" },
+		{ "key --ttl 1m30s", ALL_OPTIONS, "--ttl 1m30s: expected a time with one number" },
 		{ "key --ttl x", ALL_OPTIONS, "--ttl x: expected a time" },
 		{ "key --ttl 0", ALL_OPTIONS, "--ttl 0: expected a time" },
 		{ "key --ttl 0", ALL_OPTIONS, "or never" },

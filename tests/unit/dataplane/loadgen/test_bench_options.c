@@ -108,7 +108,7 @@ static void test_times_take_units(void)
 	check_refused("--timeout 2m", "--timeout: 2m is out of range: 1ms to 60000ms");
 	check_refused("--timeout 0", "--timeout: 0 is out of range: 1ms to 60000ms");
 	check_refused("--ttl 60d", "--ttl: 60d is out of range: 1ms to 4294967295ms");
-	check_refused("--duration soon", "--duration: 'soon' is not a number");
+	check_refused("--duration soon", "--duration: 'soon' is not a time with one number");
 }
 
 static void test_ports_and_addresses(void)

@@ -246,6 +246,24 @@ static void a_wait_prints_each_change_once_and_ends_with_the_first_pass(void)
 	ctl_run_fini(&run);
 }
 
+static void a_rate_that_is_not_known_is_left_out(void)
+{
+	static const struct fake_step steps[] = {
+		ANSWER("{\"problems\": [{\"kind\": \"rebalancing\", \"text\": \"moving\"}], "
+		       "\"progress\": {\"kind\": \"join\", \"bytes\": 1024, \"bytes_expected\": "
+		       "4096, \"bytes_per_s\": 0, \"eta_ms\": null, \"partitions_left\": 9}}",
+		       .times = 30),
+		ANSWER("{\"problems\": []}"),
+		ALL_SECURITY,
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("cluster", "check", "--strict", "--wait", "1m"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "join: 1.0 KiB of 4.0 KiB, 9 partitions left\n"));
+	ctl_run_fini(&run);
+}
+
 static void a_wait_that_is_over_says_what_is_still_wrong(void)
 {
 	static const struct fake_step notice[] = { ANSWER(NOTICE), ALL_SECURITY, { 0 } };
@@ -274,7 +292,7 @@ static void a_wait_ends_at_once_at_a_refusal_or_a_bad_time(void)
 		{ .request = "GET /v1/cluster", .status = 401, .reply = "{}" },
 		{ 0 },
 	};
-	static const char *const times[] = { nullptr, "soon", "-1", "--strict" };
+	static const char *const times[] = { nullptr, "soon", "-1", "1m30s", "--strict" };
 	struct ctl_run run;
 
 	ctl_run_steps(&run, refused, CTL_WORDS("cluster", "check", "--wait", "1s"));
@@ -284,7 +302,7 @@ static void a_wait_ends_at_once_at_a_refusal_or_a_bad_time(void)
 	for (size_t i = 0; i < sizeof(times) / sizeof(times[0]); i++) {
 		ctl_run_steps(&run, nothing, CTL_WORDS("cluster", "check", "--wait", times[i]));
 		CU_ASSERT_EQUAL(run.code, CTL_USAGE);
-		CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "--wait needs a time"));
+		CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "--wait needs a time with one number"));
 		ctl_run_fini(&run);
 	}
 }
@@ -412,6 +430,8 @@ static void no_old_secrets_are_reported_only_if_all_nodes_have_looked(void)
 		{ "{\"secrets_unchecked\": [], \"history_s\": 9000, \"silent_with_old_secret\": "
 		  "[{\"address\": \"10.0.0.7:1\", \"secret\": \"old\", \"idle_s\": 7200}]}",
 		  CTL_OK, "10.0.0.7:1  -     old " },
+		{ "{\"with_old_secret\": [{\"secret\": \"removed\"}]}", CTL_OK,
+		  "whose secret was removed are denied" },
 		{ "{\"secrets_unchecked\": [\"b\"], \"history_s\": 9, \"nodes\": [{\"name\": "
 		  "\"b\", "
 		  "\"gap\": \"does not answer\"}]}",
@@ -991,6 +1011,7 @@ int main(void)
 		UNIT_TEST(a_claim_is_sent_only_by_someone_who_accepts_the_loss),
 		UNIT_TEST(check_tells_every_reader_all_and_advice_fails_nothing),
 		UNIT_TEST(a_wait_prints_each_change_once_and_ends_with_the_first_pass),
+		UNIT_TEST(a_rate_that_is_not_known_is_left_out),
 		UNIT_TEST(a_wait_that_is_over_says_what_is_still_wrong),
 		UNIT_TEST(a_wait_ends_at_once_at_a_refusal_or_a_bad_time),
 		UNIT_TEST(check_waits_shortly_for_a_member_that_has_just_joined),
