@@ -224,6 +224,8 @@ bool client_cluster_log_in(struct godwit_cluster *cluster, struct client_login *
 	    (atomic_exchange(&cluster->has_new_node, false) ||
 	     (login->fetched_us == shared->fetched_us && login->fetch_us < shared->fetch_us)))
 		client_login_doubt(shared);
+	if (shared->status == GODWIT_OK && atomic_exchange(&cluster->has_former_session, false))
+		client_login_renew_soon(shared);
 	if (login->wants_check)
 		shared->check_us = 0;
 	is_of_another = shared->status == GODWIT_BUSY && now_us < shared->fetch_us;

@@ -67,6 +67,10 @@ struct godwit_cluster {
 	struct client_login login;
 	/* A node has joined, and the next ticket will say where it takes logins. */
 	atomic_bool has_new_node;
+	/* A session was opened with the ticket of the former secret. The next ticket makes all handles
+	 * replace such sessions, and makes pools close their idle handles.
+	 */
+	atomic_bool has_former_session;
 	/* This is the text of 'seeds'. */
 	char seeds_text[];
 };

@@ -4,7 +4,7 @@
 
 #include "dataplane/client/client.h"
 
-bool client_denial_hold(struct godwit *client, const struct client_session *session,
+bool client_denial_hold(struct godwit *client, struct client_session *session,
 			struct client_operation *operation)
 {
 	struct client_login *login = &client->login;
@@ -14,6 +14,11 @@ bool client_denial_hold(struct godwit *client, const struct client_session *sess
 		return false;
 	operation->is_gathered = false;
 	if (session->ticket_us < login->secret_us) {
+		/* The new secret was tried for this operation, and the node still refuses it. */
+		if (session->has_former_ticket && operation->was_denied_former)
+			return false;
+		operation->was_denied_former = session->has_former_ticket;
+		session->refused_us = 0;
 		client_route(client, operation);
 		return true;
 	}

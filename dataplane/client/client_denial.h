@@ -24,7 +24,7 @@ struct client_denials {
 /* Takes an operation that is in no request, after 'session' has denied it. Returns false if the
  * caller has to report the denial.
  */
-[[nodiscard]] bool client_denial_hold(struct godwit *client, const struct client_session *session,
+[[nodiscard]] bool client_denial_hold(struct godwit *client, struct client_session *session,
 				      struct client_operation *operation);
 
 /* Sends the waiting operations again, or fails them, if the login has decided that by now. */

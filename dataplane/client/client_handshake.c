@@ -36,10 +36,14 @@ static void send_hello(struct godwit *client, struct client_session *session)
 	session->hello_sent_us = client->now_us;
 	session->hello_count++;
 	if (login->security && session->challenge) {
-		session->ticket_us = login->fetched_us;
-		size = login->ticket.size ? client_key_prove(&session->key, login->security,
-							     &login->ticket, bytes)
-					  : 0;
+		const bool is_former = session->has_former_ticket;
+		const struct godwit_ticket *ticket =
+			is_former ? &login->former_ticket : &login->ticket;
+
+		session->ticket_us = is_former ? login->former_fetched_us : login->fetched_us;
+		size = ticket->size
+			       ? client_key_prove(&session->key, login->security, ticket, bytes)
+			       : 0;
 	}
 	if (size > 0)
 		client_send(client, session->address, bytes, size);
@@ -171,6 +175,8 @@ static bool open_session(struct godwit *client, struct client_session *session,
 		client_map_on_found(client, session);
 	session->is_wanted = false;
 	session->is_renewing = false;
+	if (session->has_former_ticket)
+		client->known.cluster->has_former_session = true;
 	session->stamp_us = session->hello_first_us;
 	session->state = CLIENT_SESSION_OPEN;
 	client->is_refused = false;
@@ -217,6 +223,22 @@ static void treat_as_silent(struct godwit *client, struct client_session *sessio
 		client_request_judge_orphans(client, session, CLIENT_FOREVER);
 }
 
+/* A new secret reaches the nodes one by one, so a node that refuses it is offered the former one. */
+static void on_refusal(struct godwit *client, struct client_session *session)
+{
+	session->has_former_ticket =
+		!session->has_former_ticket && client->login.former_ticket.size > 0;
+	if (session->has_former_ticket) {
+		session->refused_us = session->ticket_us;
+		greet(client, session);
+		return;
+	}
+	if (!client->is_refused)
+		client->refused_ticket_us = session->ticket_us;
+	client->is_refused = true;
+	client_login_doubt(&client->login);
+}
+
 bool client_session_on_hello_reply(struct godwit *client, struct client_session *session,
 				   const struct wire_header *header, const uint8_t *body,
 				   size_t body_size, bool is_trusted)
@@ -239,10 +261,7 @@ bool client_session_on_hello_reply(struct godwit *client, struct client_session 
 		return is_trusted && is_proving && is_sane_grant(header, &reply) &&
 		       open_session(client, session, header, &reply);
 	if (reply.stage == WIRE_HELLO_REFUSED && is_proving) {
-		if (!client->is_refused)
-			client->refused_ticket_us = session->ticket_us;
-		client->is_refused = true;
-		client_login_doubt(&client->login);
+		on_refusal(client, session);
 		return true;
 	}
 	if (reply.stage != WIRE_HELLO_CHALLENGE || reply.challenge == 0 ||

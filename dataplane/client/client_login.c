@@ -76,6 +76,10 @@ bool client_login_tick(struct client_login *login, uint64_t now_us)
 		return false;
 	}
 	third_us = MAX(ticket.lifetime_s, 1) * UINT64_C(1000000) / 3;
+	if (login->secret_serial && note.secret_serial != login->secret_serial) {
+		login->former_ticket = login->ticket;
+		login->former_fetched_us = login->fetched_us;
+	}
 	login->ticket = ticket;
 	explicit_bzero(&ticket, sizeof(ticket));
 	login->fetched_us = now_us;
@@ -90,6 +94,11 @@ void client_login_doubt(struct client_login *login)
 	/* With any other status, a fetch is already running or scheduled. */
 	if (login->status == GODWIT_OK)
 		login->fetch_us = MIN(login->fetch_us, login->fetched_us + PAUSE_US);
+}
+
+void client_login_renew_soon(struct client_login *login)
+{
+	login->fetch_us = MIN(login->fetch_us, login->fetched_us + CHECK_INTERVAL_US);
 }
 
 bool client_login_is_worth_waiting(const struct client_login *login, uint64_t now_us)

@@ -34,6 +34,11 @@ struct client_login {
 	uint32_t secret_serial;
 	/* The first ticket with this secret was fetched at this time. It is 0 for the first secret. */
 	uint64_t secret_us;
+	/* This is the last ticket of the secret before, for nodes that do not know the new one yet. Its
+	 * size is 0 for the first secret.
+	 */
+	struct godwit_ticket former_ticket;
+	uint64_t former_fetched_us;
 	/* The next check of the secret file is due at this time. */
 	uint64_t check_us;
 	/* At the last check, the file had another secret than the ticket. */
@@ -109,6 +114,9 @@ static inline uint64_t client_login_due_us(const struct client_login *login)
 
 /* Checks the secret file, and starts or continues a fetch, as far as these are due. Returns whether there is a new ticket. */
 bool client_login_tick(struct client_login *login, uint64_t now_us);
+
+/* Schedules the next fetch for a second after the last one, which must have succeeded. */
+void client_login_renew_soon(struct client_login *login);
 
 /* Schedules an early fetch of a new ticket after a node has refused the present one, perhaps
  * because the cluster's key has changed.

@@ -70,6 +70,7 @@ struct client_operation {
 	uint32_t request_index;         /* its place among the request's operations */
 	bool is_unrouted;               /* it waits for a route */
 	bool is_denied;                 /* It waits there for a new secret: see client_denial.h. */
+	bool was_denied_former;         /* A session with 'has_former_ticket' has denied it. */
 	uint8_t opcode;
 	bool is_write;
 	bool is_alone;              /* to be sent in a datagram of its own */

@@ -216,7 +216,8 @@ void client_session_release(struct client_session *session, struct client_reques
 static bool is_worn(const struct godwit *client, const struct client_session *session)
 {
 	return session->next_sequence >= SEQUENCE_LAST || session->is_outdated ||
-	       session->ticket_us < client->login.worn_before_us;
+	       (session->has_former_ticket ? session->refused_us < client->login.fetched_us
+					   : session->ticket_us < client->login.worn_before_us);
 }
 
 /* A session is replaced only between requests, so that the outcome of no write is in doubt. */
@@ -623,6 +624,7 @@ void client_session_tick(struct godwit *client, struct client_session *session)
 		if (session->ticket_us < client->login.secret_us && !may_query(client, session))
 			client_session_leave(client, session);
 		session->state = CLIENT_SESSION_IDLE;
+		session->has_former_ticket = false;
 		session->is_renewing = client->login.security != NULL;
 		if (session->queue_count || session->is_renewing)
 			client_session_start(client, session);

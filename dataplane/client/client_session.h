@@ -66,6 +66,10 @@ struct client_session {
 	uint64_t ticket_us; /* when the ticket of the key was fetched */
 	uint64_t stamp_us;  /* the key's stamp is of this time or later; a reply may have waited for long */
 	bool is_renewing;   /* the handshake replaces a session that is worn */
+	/* The node has refused the login's new secret, so the session has the ticket of the former one. */
+	bool has_former_ticket;
+	/* The refused ticket was fetched at this time. The node is offered the next one. */
+	uint64_t refused_us;
 
 	/* While its address was never reached: see client_session_carrier(). */
 	bool is_unreached;

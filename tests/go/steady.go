@@ -54,9 +54,13 @@ func loginByFile(lifetime time.Duration) *godwit.Login {
 }
 
 func steady(first, _ string) {
+	short := 6 * time.Second
+	if seconds, isSet := os.LookupEnv("SHORT_LIFETIME_S"); isSet {
+		short = must(time.ParseDuration(seconds + "s"))
+	}
 	// The second client renews its ticket only when something happens to the cluster.
 	clients := []*steadyClient{
-		{Client: open(first, 20*time.Second, loginByFile(6*time.Second)), name: "short"},
+		{Client: open(first, 20*time.Second, loginByFile(short)), name: "short"},
 		{Client: open(first, 20*time.Second, loginByFile(time.Hour)), name: "long"},
 	}
 	for _, c := range clients {

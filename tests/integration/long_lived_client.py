@@ -19,6 +19,7 @@ import godwit
 FILES = pathlib.Path(sys.argv[1])
 FIRST = "10.77.0.1"
 THREADS = 8
+SHORT_LIFETIME_S = int(os.environ.get("SHORT_LIFETIME_S", 6))
 
 
 def login(lifetime):
@@ -70,13 +71,13 @@ class Steady:
 class Tasks:
     """Tasks that share an AsyncClient, with the same demands."""
 
-    def __init__(self, lifetime):
-        self.lifetime, self.turns = lifetime, 0
+    def __init__(self, name, lifetime):
+        self.name, self.lifetime, self.turns = name, lifetime, 0
 
     async def count(self):
         client = godwit.AsyncClient(FIRST, timeout=20, login=login(self.lifetime))
         await client.ping()  # This opens a second handle, which then stays idle.
-        keys = [f"task:{self.lifetime}:{number}" for number in range(20)]
+        keys = [f"task:{self.name}:{number}" for number in range(20)]
         while True:
             numbers = await asyncio.gather(*[client.increment(key, initial=1) for key in keys])
             self.turns += 1
@@ -120,8 +121,8 @@ async def flood(reader):
 def main():
     threading.excepthook = give_up
     # The second client renews its ticket only when something happens to the cluster.
-    steady = [Steady("short", 6), Steady("long", 3600)]
-    loads = [*steady, Tasks(6), Tasks(3600)]
+    steady = [Steady("short", SHORT_LIFETIME_S), Steady("long", 3600)]
+    loads = [*steady, Tasks("short", SHORT_LIFETIME_S), Tasks("long", 3600)]
     for load in loads:
         threading.Thread(target=load.run, daemon=True).start()
     threads = THREADS

@@ -160,6 +160,29 @@ test_clients_follow_a_new_password() {
 	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
 }
 
+test_clients_outlast_a_node_that_lacks_the_new_password() {
+	form_cluster
+	node_stop c
+	cp "$WORK/secrets/users" "$WORK/c/users"
+	sed -i "s,$WORK/secrets/users,$WORK/c/users," "$WORK/c/godwitd.yaml"
+	production_start c
+	await_check 120 c
+	LOAD_RATE=100 checked_load_start 3000
+	# A client can use the former secret only until its ticket expires, so these have the default lifetime.
+	SHORT_LIFETIME_S=3600 clients_start
+	order "crowd before the change"
+	add_secret
+	by_rename
+	wait_until 20 logged c 'refused tickets'
+	# The clients offer the new secret again each second.
+	sleep 3
+	order "crowd while c lacks the secret"
+	cp "$WORK/secrets/users" "$WORK/c/users"
+	wait_until 30 lists_old_secrets '^no connection or session has'
+	checked_load_end
+	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
+}
+
 test_clients_outlive_an_overload_and_all_their_hosts() {
 	local client
 	PRODUCTION_HOSTS=(a b c d e f)

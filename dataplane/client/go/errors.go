@@ -146,7 +146,7 @@ var failures = map[status]struct {
 	C.GODWIT_RETRY:            {ErrUnavailable, "try again later"},
 	C.GODWIT_UNAVAILABLE:      {ErrUnavailable, checkAdvice},
 	C.GODWIT_TOO_FEW_COPIES:   {ErrTooFewCopies, checkAdvice},
-	C.GODWIT_DENIED:           {ErrDenied, "set Options.Login to a user that the cluster knows, and that may do this"},
+	C.GODWIT_DENIED:           {ErrDenied, "set Options.Login to a user that may do this, and whose secret was not removed"},
 	C.GODWIT_UNKNOWN:          {ErrOutcomeUnknown, "repeat it only if it may be executed twice"},
 	C.GODWIT_TIMEOUT:          {ErrUnavailable, "try again, or raise Options.Timeout and the context's deadline"},
 	C.GODWIT_NO_SERVER:        {ErrUnavailable, "check that godwitd runs at this address, that its UDP ports can be reached, that its data.allow admits this host, and that all given servers are of one cluster"},

@@ -91,6 +91,21 @@ static void a_login_without_an_answer_is_awaited_until_the_deadline(void)
 	CU_ASSERT(expect_outcome(fake, GODWIT_DENIED) > GODWIT_TIMEOUT_MS_DEFAULT * 900);
 }
 
+/* The node refuses the new secret, so the session has the former one, which lacks the right. */
+static void a_denial_of_the_former_secret_is_not_repeated_for_ever(void)
+{
+	struct fake_server *fake = be_denied();
+	struct client_operation *operation = TAILQ_FIRST(&fake->client->unrouted);
+	struct client_session session = { .has_former_ticket = true, .refused_us = UINT64_MAX };
+
+	fake->client->login.secret_us = fake->now_us;
+	client_detach(fake->client, operation);
+	CU_ASSERT_TRUE(client_denial_hold(fake->client, &session, operation));
+	CU_ASSERT_EQUAL(session.refused_us, 0);
+	CU_ASSERT_FALSE(client_denial_hold(fake->client, &session, operation));
+	fake_server_destroy(fake);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -98,6 +113,7 @@ int main(void)
 		UNIT_TEST(the_same_secret_is_denied_at_once),
 		UNIT_TEST(a_refused_new_secret_is_denied_after_one_login),
 		UNIT_TEST(a_login_without_an_answer_is_awaited_until_the_deadline),
+		UNIT_TEST(a_denial_of_the_former_secret_is_not_repeated_for_ever),
 		{ NULL, NULL },
 	};
 
