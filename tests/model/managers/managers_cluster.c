@@ -199,6 +199,15 @@ void cluster_note_stale_dropped(struct cluster *cluster __rte_unused)
 {
 }
 
+/* These two notes serve the reports, which the model leaves out. */
+void cluster_note_hand_over(struct cluster *, uint32_t, bool)
+{
+}
+
+void cluster_note_takeover(struct cluster *, uint32_t, bool)
+{
+}
+
 const struct partition_goal *placement_goal(const struct cluster *cluster __rte_unused,
 					    uint32_t partition __rte_unused)
 {

@@ -202,7 +202,7 @@ static void two_dashes_end_the_options_and_are_no_argument(void)
 		{ 0 },
 	};
 	static const char *const lines[][6] = {
-		{ "user", "add", "--", "u", "read" },
+		{ "user", "add", "--", "u" },
 		{ "user", "add", "--all-key", "u", "read" },
 		{ "user", "remove", "--", "u" },
 		{ "secure", "client", "--", "u" },
