@@ -54,7 +54,8 @@ _ERRORS: dict[int, tuple[type[GodwitError], str]] = {
     Status.RETRY: (UnavailableError, "{effect}. Try again later"),
     Status.UNAVAILABLE: (UnavailableError, "{effect}. 'godwitctl cluster check' says what is wrong"),
     Status.TOO_FEW_COPIES: (TooFewCopiesError, "{effect}. 'godwitctl cluster check' says what is wrong"),
-    Status.DENIED: (DeniedError, "Give the client the login of a user of users.file who has this right and this key, and whose secret was not removed"),
+    Status.DENIED: (DeniedError, "Give the client the login of a user of users.file who has this right and this key, "
+                                 "and whose secret was not removed"),
     Status.UNKNOWN: (OutcomeUnknownError, "It may have been executed: read the key before you repeat it"),
     Status.TIMEOUT: (UnavailableError, "Try again, or give the client a longer time-out"),
     Status.NO_SERVER: (UnavailableError, "Nothing was sent. Check the address, or that the name has one, that godwitd runs there, "
