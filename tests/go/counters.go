@@ -19,6 +19,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"godwit"
 )
@@ -64,7 +65,8 @@ type load struct {
 
 func counters(servers, argument string) {
 	progress := must(strconv.Atoi(argument))
-	l := &load{client: open(servers, 0, login(0)), reader: open(servers, godwit.MaxTimeout, login(0)), outcomes: map[string]int{}}
+	// The overloaded link queues for a second, so this timeout ends calls that were sent already.
+	l := &load{client: open(servers, time.Second, login(0)), reader: open(servers, godwit.MaxTimeout, login(0)), outcomes: map[string]int{}}
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
